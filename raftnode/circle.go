@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -408,29 +407,6 @@ func firstMembers(first []placement.Replica, id ident.ReplicaID) *members {
 		return nil
 	}
 	return &m
-}
-
-// Command has the circle decide something. Its ID, By and Time are set here when
-// they are zero. The outcome is in this box's own state when it returns.
-func (n *Node) Command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
-	if c.ID == ([16]byte{}) {
-		rand.Read(c.ID[:])
-	}
-	if c.By == "" {
-		c.By = n.cfg.Box
-	}
-	if c.Time == 0 {
-		c.Time = n.now().UnixMilli()
-	}
-	b, err := directory.EncodeCommand(c)
-	if err != nil {
-		return directory.Outcome{}, err
-	}
-	res, err := n.settle(ctx, ident.CircleShard, commandKey(c.ID), entry{Kind: entryCommand, Body: b})
-	if err != nil {
-		return directory.Outcome{}, err
-	}
-	return res.command, nil
 }
 
 // plan has the leader of the circle shard decide where replicas should be.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
@@ -86,7 +87,7 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 
 // Admit has the circle take a signed admission. Errors: ErrNeedsHouse, *RefusedError.
 func (c *Circle) Admit(ctx context.Context, change roster.Change) error {
-	_, err := c.command(ctx, directory.Command{Admit: &directory.Admit{Change: change}})
+	_, err := c.command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: layout.Level}})
 	return err
 }
 

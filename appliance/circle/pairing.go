@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
@@ -229,7 +230,7 @@ func (c *Circle) admitNew(ctx context.Context, app pair.Application, change rost
 // the keeper has one, which the desk has seen proved.
 func (c *Circle) admission(app pair.Application, change roster.Change) (*directory.Admit, error) {
 	if len(app.Account) == 0 {
-		return &directory.Admit{Change: change}, nil
+		return &directory.Admit{Change: change, Reads: layout.Level}, nil
 	}
 	var acc directory.Account
 	if err := wire.Unmarshal(app.Account, &acc); err != nil {
@@ -240,7 +241,7 @@ func (c *Circle) admission(app pair.Application, change roster.Change) (*directo
 	}
 	acc.Version, acc.Epoch = 0, 0
 	space, err := c.newSpace(acc)
-	return &directory.Admit{Change: change, Account: &acc, Space: space}, err
+	return &directory.Admit{Change: change, Account: &acc, Space: space, Reads: layout.Level}, err
 }
 
 // welcome is what an admitted box needs to take part.

@@ -13,7 +13,7 @@ func (t *txn) newAccount(a Account, space *NewSpace) Code {
 		return NameTaken
 	case space == nil && a.Space != 0:
 		return Missing
-	case space != nil && (space.Space.ID != a.Space || space.Space.Owner != a.ID):
+	case space != nil && (space.Space.ID != a.Space || space.Space.Owner != a.ID || space.level() > 1):
 		return Invalid
 	}
 	a.Created, a.Devices, a.Passkeys, a.Removed = t.cmd.Time, nil, nil, false
@@ -32,7 +32,11 @@ func (t *txn) putAccount(a Account) {
 	t.put(accountKey(a.ID), a)
 }
 
-func (t *txn) has(key []byte) bool { return t.r.Get(key) != nil }
+// stands reports whether an account exists and is not removed.
+func (v View) stands(id ident.AccountID) bool {
+	a, ok := v.Account(id)
+	return ok && !a.Removed
+}
 
 // standing returns an account that exists and is not removed.
 func (t *txn) standing(id ident.AccountID) (Account, bool) {
@@ -75,6 +79,8 @@ func (t *txn) changeAccount(old, a Account) Code {
 	if a.Space != old.Space {
 		if s, ok := t.Space(a.Space); a.Space != 0 && (!ok || s.Owner != a.ID) {
 			return Missing
+		} else if s.level() > 1 || len(t.Links(s.ID)) > 0 {
+			return Invalid // Invariant: nobody's own files come to lie where others look.
 		}
 	}
 	a.Devices, a.Created, a.Removed, a.InvitedBy = old.Devices, old.Created, false, old.InvitedBy
@@ -95,6 +101,7 @@ func (r *RemoveAccount) apply(t *txn) Code {
 	}
 	t.delete(accountNameKey(a.Name))
 	t.meta.Accounts--
+	t.leaveSpaces(a)
 	a.Removed, a.Password, a.SealedKey, a.Devices, a.Passkeys = true, nil, nil, nil, nil
 	a.Epoch++
 	t.putAccount(a)

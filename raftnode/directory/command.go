@@ -43,6 +43,15 @@ type Command struct {
 	TakeLease     *TakeLease     `cbor:"43,keyasint,omitempty"`
 	AddPasskey    *AddPasskey    `cbor:"44,keyasint,omitempty"`
 	RemovePasskey *RemovePasskey `cbor:"45,keyasint,omitempty"`
+
+	// From level 2 on.
+	SetMember   *SetMember   `cbor:"21,keyasint,omitempty"`
+	SetOwner    *SetOwner    `cbor:"22,keyasint,omitempty"`
+	EndSpace    *EndSpace    `cbor:"23,keyasint,omitempty"`
+	RemoveSpace *RemoveSpace `cbor:"24,keyasint,omitempty"`
+	SetSite     *SetSite     `cbor:"25,keyasint,omitempty"`
+	PutLink     *PutLink     `cbor:"26,keyasint,omitempty"`
+	DropLink    *DropLink    `cbor:"27,keyasint,omitempty"`
 }
 
 // Found begins the circle: its first change, first account and that account's
@@ -59,6 +68,9 @@ type Admit struct {
 	Change  roster.Change `cbor:"1,keyasint"`
 	Account *Account      `cbor:"2,keyasint,omitempty"`
 	Space   *NewSpace     `cbor:"3,keyasint,omitempty"`
+	// Reads is the level that the joiner reads. Callers always set it; the node leaves it
+	// out while the circle is at level 1.
+	Reads uint64 `cbor:"4,keyasint,omitempty"`
 }
 
 // RosterChange carries a change that is complete by its own signatures: a rename,
@@ -83,7 +95,7 @@ type PutAccount struct {
 }
 
 // RemoveAccount ends an account; a keeper of an active box cannot be removed. The
-// account's space stays.
+// account's space stays; its albums and sites go to their heirs.
 type RemoveAccount struct {
 	ID ident.AccountID `cbor:"1,keyasint"`
 	If uint64          `cbor:"2,keyasint"`
@@ -101,7 +113,7 @@ type RemoveDevice struct {
 	Device  string          `cbor:"2,keyasint"`
 }
 
-// PutSpace changes the title and the copies wanted of the space whose Version is If.
+// PutSpace changes Title, Copies and Listed of the space whose Version is If.
 type PutSpace struct {
 	Space Space  `cbor:"1,keyasint"`
 	If    uint64 `cbor:"2,keyasint"`
@@ -158,6 +170,10 @@ const (
 	Keeps Code = "keeps-a-box"
 	// Expired: the invite is too old.
 	Expired Code = "expired"
+	// TooOld: the box to be admitted does not read the circle's level.
+	TooOld Code = "too-old"
+	// TooNew: the command needs a higher level than the circle has.
+	TooNew Code = "too-new"
 )
 
 // Outcome is what became of a command.
@@ -208,6 +224,13 @@ func (c *Command) action() (action, error) {
 	set(c.TakeLease != nil, c.TakeLease)
 	set(c.AddPasskey != nil, c.AddPasskey)
 	set(c.RemovePasskey != nil, c.RemovePasskey)
+	set(c.SetMember != nil, c.SetMember)
+	set(c.SetOwner != nil, c.SetOwner)
+	set(c.EndSpace != nil, c.EndSpace)
+	set(c.RemoveSpace != nil, c.RemoveSpace)
+	set(c.SetSite != nil, c.SetSite)
+	set(c.PutLink != nil, c.PutLink)
+	set(c.DropLink != nil, c.DropLink)
 	if n != 1 {
 		return nil, ErrUnknown
 	}

@@ -1,7 +1,7 @@
 // Package directory is the state machine of the circle shard: the roster, the
-// accounts, the spaces and where their replicas are, what keepers decided about
-// their boxes, invites, petitions and the diary. Apply is pure: no clock, no
-// randomness, nothing but the command and the stored state.
+// accounts, the spaces and where their replicas are, who shares them, what keepers
+// decided about their boxes, invites, petitions and the diary. Apply is pure: no
+// clock, no randomness, nothing but the command and the stored state.
 package directory
 
 import (
@@ -79,6 +79,9 @@ func (t *txn) run(act action) Code {
 	}
 	if _, founding := act.(*Found); !founding && !t.active(t.cmd.By) {
 		return Stranger
+	}
+	if t.cmd.Level() > t.Level() {
+		return TooNew
 	}
 	return act.apply(t)
 }

@@ -83,6 +83,18 @@ type Space struct {
 	// First are the replicas that began it, set by Apply: the membership of the
 	// shard at its first index, whatever its placement became since.
 	First []placement.Replica `cbor:"8,keyasint,omitempty"`
+
+	// The rest needs level 2. A new space may come with Members and a Site; after that they
+	// change by their own commands alone.
+
+	// Members stand in the order in which they came. The owner is none of them.
+	Members []Member `cbor:"9,keyasint,omitempty"`
+	// Ended is since when it is hidden, in Unix milliseconds; zero while it is in use.
+	Ended int64 `cbor:"10,keyasint,omitempty"`
+	// Site is nil for all but sites.
+	Site *Site `cbor:"11,keyasint,omitempty"`
+	// Listed makes an album a shared folder: its first page is a list.
+	Listed bool `cbor:"12,keyasint,omitempty"`
 }
 
 // NewSpace is a space with the replicas that begin it, numbered from 1.
@@ -263,7 +275,7 @@ func (s *Space) check() error {
 	if s.ID <= ident.CircleShard || s.Copies < 0 || s.Copies > MaxCopies {
 		return fmt.Errorf("space %v with %d copies", s.ID, s.Copies)
 	}
-	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.Owner)))
+	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.Owner)), s.checkMembers(), s.Site.check())
 }
 
 func (n *NewSpace) check() error {

@@ -162,6 +162,9 @@ func (a *Admit) apply(t *txn) Code {
 	if err != nil || body.Inviter != t.cmd.By {
 		return Refused
 	}
+	if code := t.admitReads(body.Box, a.Reads); code != Done {
+		return code
+	}
 	if code := t.admitKeeper(a, body); code != Done {
 		return code
 	}

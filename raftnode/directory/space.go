@@ -14,19 +14,24 @@ func (t *txn) newSpace(n NewSpace) Code {
 	switch {
 	case t.meta.Spaces >= MaxSpaces:
 		return Full
-	case t.has(spaceKey(s.ID)), t.has(placementKey(s.ID)):
+	case t.has(spaceKey(s.ID)), t.has(placementKey(s.ID)), t.Removed(s.ID):
 		return Exists
 	case t.has(spaceNameKey(s.Name)):
 		return NameTaken
 	case !t.allActive(n.Replicas):
 		return Stranger
 	}
-	s.Created, s.Version, s.First = t.cmd.Time, t.index, n.Replicas
-	t.put(spaceKey(s.ID), s)
+	s.Created, s.First, s.Ended = t.cmd.Time, n.Replicas, 0
+	t.putSpace(s)
 	t.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
 	t.meta.Spaces++
 	t.putPlacement(s.ID, Placement{Replicas: n.Replicas, Next: ident.ReplicaID(len(n.Replicas) + 1)})
 	return Done
+}
+
+func (t *txn) putSpace(s Space) {
+	s.Version = t.index
+	t.put(spaceKey(s.ID), s)
 }
 
 func (t *txn) putPlacement(id ident.ShardID, p Placement) {
@@ -47,7 +52,16 @@ func (n *NewSpace) apply(t *txn) Code {
 	if _, ok := t.standing(n.Space.Owner); !ok {
 		return Missing
 	}
-	return t.newSpace(*n)
+	for _, m := range n.Space.Members {
+		if !t.stands(m.Account) {
+			return Missing
+		}
+		t.mark(memberTrail(n.Space.ID, m.Account), nil)
+	}
+	if code := t.newSpace(*n); code != Done || n.Space.Site == nil {
+		return code
+	}
+	return t.enterSite(n.Space, nil)
 }
 
 func (p *PutSpace) apply(t *txn) Code {
@@ -60,8 +74,8 @@ func (p *PutSpace) apply(t *txn) Code {
 	case s.Name != p.Space.Name || s.Owner != p.Space.Owner:
 		return Invalid
 	}
-	s.Title, s.Copies, s.Version = p.Space.Title, p.Space.Copies, t.index
-	t.put(spaceKey(s.ID), s)
+	s.Title, s.Copies, s.Listed = p.Space.Title, p.Space.Copies, p.Space.Listed
+	t.putSpace(s)
 	return Done
 }
 

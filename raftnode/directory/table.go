@@ -24,6 +24,13 @@ const (
 	tableDiary        = 0x4a // number → Entry
 	tableCommands     = 0x4b // command ID → remembered
 	tableOrder        = 0x4c // number → command ID
+
+	// From level 2 on.
+	tableLinks      = 0x4d // shard, hash → Link
+	tableLinkHashes = 0x4e // hash → shard
+	tableDomains    = 0x4f // domain → shard
+	tableTrails     = 0x50 // shard, matter → Trail
+	tableRemoved    = 0x51 // shard → shard
 )
 
 // meta counts what the tables hold.

@@ -29,6 +29,15 @@ func (v View) damaged(key []byte, err error) {
 	}
 }
 
+func (v View) has(key []byte) bool { return v.r.Get(key) != nil }
+
+func (v View) count(prefix []byte) (n int) {
+	for range v.r.Scan(prefix, nil) {
+		n++
+	}
+	return n
+}
+
 func (v View) get(key []byte, record any) bool {
 	b := v.r.Get(key)
 	if b == nil {

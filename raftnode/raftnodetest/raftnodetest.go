@@ -215,7 +215,7 @@ func (b *Box) join(ctx context.Context, inviter *Box) error {
 		House: b.c.houseID(b.House), HouseName: b.House, Keeper: b.Account, KeeperKey: b.Keeper.Public(), Time: 1,
 	}, inviter.Key, b.Key)
 	acc := b.account()
-	out, err := inviter.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Account: &acc}})
+	out, err := inviter.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Account: &acc, Reads: 2}})
 	if err != nil {
 		return err
 	}
@@ -409,7 +409,7 @@ func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ide
 		Circle: circle, Inviter: at.Key.BoxID(), Box: box.ID, Rev: box.Rev, BoxName: box.Name,
 		House: box.House, Keeper: box.Keeper, KeeperKey: box.KeeperKey, Time: 4,
 	}, at.Key, b.Key)
-	out, err := at.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change}})
+	out, err := at.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: 2}})
 	if err == nil && out.Code != directory.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}

@@ -1,0 +1,94 @@
+package directory
+
+import (
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+)
+
+// Level returns the level of formats that the circle has agreed to, at least 1.
+func (v View) Level() uint64 { return max(v.Formats(), 1) }
+
+// Behind returns the active boxes that keep the circle below a level, since they have
+// not said that they read it.
+func (v View) Behind(level uint64) []roster.Box {
+	r := v.Roster()
+	if r == nil || level <= v.Level() {
+		return nil
+	}
+	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return v.BoxSettings(b.ID).Reads >= level })
+}
+
+// Level returns the level that a box must read to decode the command, by its kind and by
+// its fields. It must not reach the log of a circle that has a lower one.
+func (c *Command) Level() uint64 {
+	act, _ := c.action()
+	switch a := act.(type) {
+	case *Found:
+		return max(a.Account.level(), a.Space.level())
+	case *Admit:
+		return max(secondIf(a.Reads != 0), changeLevel(a.Change), a.Account.level(), a.Space.level())
+	case *RosterChange:
+		return changeLevel(a.Change)
+	case *SignPetition:
+		return changeLevel(a.Change)
+	case *Takeover:
+		return changeLevel(a.Change)
+	case *PutAccount:
+		return max(a.Account.level(), a.Space.level())
+	case *UseInvite:
+		return max(a.Account.level(), a.Space.level())
+	case *NewSpace:
+		return a.level()
+	case *PutSpace:
+		return a.Space.level()
+	case *SetBox:
+		return a.Settings.level()
+	case *SetMember, *SetOwner, *EndSpace, *RemoveSpace, *SetSite, *PutLink, *DropLink:
+		return 2
+	}
+	return 1
+}
+
+// changeLevel is the level that a change of the roster needs.
+func changeLevel(c roster.Change) uint64 {
+	return 1
+}
+
+func secondIf(needed bool) uint64 {
+	if needed {
+		return 2
+	}
+	return 1
+}
+
+func (a *Account) level() uint64 { return 1 }
+
+func (s *Space) level() uint64 {
+	return secondIf(s != nil && (len(s.Members) > 0 || s.Ended != 0 || s.Site != nil || s.Listed))
+}
+
+func (n *NewSpace) level() uint64 {
+	if n == nil {
+		return 1
+	}
+	return n.Space.level()
+}
+
+func (b *BoxSettings) level() uint64 { return 1 }
+
+// admitReads lets no box in that cannot read the circle, and notes what it reads in the
+// place of whatever it said before it left.
+func (t *txn) admitReads(box ident.BoxID, reads uint64) Code {
+	switch {
+	case t.Level() < 2:
+		return Done
+	case reads < t.Level():
+		return TooOld
+	}
+	s := t.BoxSettings(box)
+	s.Reads = reads
+	t.put(boxKey(box), s)
+	return Done
+}
