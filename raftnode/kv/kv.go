@@ -40,6 +40,8 @@ type Reader interface {
 	// Scan goes through the keys that begin with prefix and are not below from
 	// (nil: from the first), ascending. Nothing may be written while a scan runs.
 	Scan(prefix, from []byte) iter.Seq2[[]byte, []byte]
+	// Back is Scan from the other end, through the keys that are less than below (nil: from the last).
+	Back(prefix, below []byte) iter.Seq2[[]byte, []byte]
 }
 
 // Writer changes a state. Its reads see its own writes.
