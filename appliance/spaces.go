@@ -121,6 +121,18 @@ func (s store) List(ctx context.Context, path, from string, limit int) ([]catalo
 	return list, known(err)
 }
 
+// Named returns what is in the way of a name.
+func (s store) Named(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+	e, err := s.Space.Named(ctx, dir, name)
+	return e, known(err)
+}
+
+// Rules tells by which rules the space is kept.
+func (s store) Rules(ctx context.Context) (catalog.Rules, error) {
+	rules, err := s.Space.Rules(ctx)
+	return rules, known(err)
+}
+
 // Versions returns the kept versions of a file.
 func (s store) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	list, err := s.Space.Versions(ctx, path)

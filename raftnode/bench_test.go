@@ -56,7 +56,7 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 // addWaiting accepts and keeps one write.
 func addWaiting(tb testing.TB, s *Space, i int) *pending {
 	tb.Helper()
-	p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1})
+	p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
 	if err == nil {
 		err = s.keep(p)
 	}

@@ -1,10 +1,6 @@
 package raftnode
 
-import (
-	"math/rand/v2"
-
-	"redhen/raftnode/catalog"
-)
+import "math/rand/v2"
 
 // What a box knows to be decided (catalog.Write.Floor) was decided in one era of a space. In another it may not
 // be so: whoever decided it went on alone, perhaps, and comes home later. So a box numbers its writes anew in
@@ -13,15 +9,8 @@ import (
 // newIncarnation draws an incarnation for writes of an era.
 func newIncarnation(era uint64) uint64 { return 1<<63 | rand.Uint64N(1<<55)<<8 | era&0xff }
 
-// floorOf returns an encoded write without its floor where that was true in another era.
-func floorOf(body []byte, era uint64) ([]byte, error) {
-	w, err := catalog.DecodeWrite(body)
-	if err != nil || w.Floor == 0 || w.ID.Inc&0xff == era&0xff {
-		return body, err
-	}
-	w.Floor = 0
-	return catalog.EncodeWrite(w)
-}
+// ofEra reports whether an incarnation was drawn in an era.
+func ofEra(inc, era uint64) bool { return inc&0xff == era&0xff }
 
 // eraNow returns the era in which the state here is, without one that of which the circle knows.
 func (s *Space) eraNow() uint64 {

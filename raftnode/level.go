@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 )
 
@@ -28,4 +29,13 @@ func (n *Node) levelBy(read func(directory.View) uint64) (level uint64) {
 		return nil
 	})
 	return max(level, 1)
+}
+
+// level returns the level at which writes of the space are stored and sent: the circle's. A state
+// here that has switched knows of it, too, and perhaps sooner.
+func (s *Space) level() uint64 {
+	if rep := s.n.replica(s.id); rep != nil && rep.level() == catalog.Level {
+		return catalog.Level
+	}
+	return min(s.n.Level(), catalog.Level)
 }

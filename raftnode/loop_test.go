@@ -350,14 +350,14 @@ func TestWhatCannotBeSentHoldsNothingElseUp(t *testing.T) {
 		n.shard(7)
 		s := n.Space(7)
 		for i := range settleTogether + 1 {
-			p, err := s.accept("", fileOf(fmt.Sprint(i)))
+			p, err := s.accept("", fileOf(fmt.Sprint(i)), false)
 			if err != nil {
 				t.Fatal(err)
 			}
 			n.spawn(func(life context.Context) { s.send(life, p) })
 		}
 		time.Sleep(10 * time.Second)
-		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"})
+		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,8 +45,8 @@ var mutants = []mutant{{
 	after:  "	if !mistaken(NAME) {\n		if err := f.f.Sync(); err != nil {\n			return f.stop(err)\n		}\n	}",
 }, {
 	name: "forget dedup", story: circles, file: "catalog/apply.go",
-	before: "	if out, ok := t.Outcome(w.ID); ok {",
-	after:  "	if out, ok := t.Outcome(w.ID); ok && !mistaken(NAME) {",
+	before: "	before, again := t.Outcome(w.ID)",
+	after:  "	before, again := t.Outcome(w.ID)\n	again = again && !mistaken(NAME)",
 }, {
 	name: "dedup by highest sequence", story: circles, file: "catalog/apply.go",
 	before: "	for _, id := range w.After {\n		if !t.Decided(id) {",

@@ -268,6 +268,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.followCircle()
 	n.spawn(n.keepPlanning)
 	n.spawn(n.bringBranches)
+	n.spawn(n.keepTidy)
 	n.takeCare()
 	return n.loop(ctx)
 }

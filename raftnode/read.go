@@ -1,7 +1,9 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,6 +41,12 @@ const (
 	readLocks    readKind = 5
 	readSearch   readKind = 6
 	readStats    readKind = 7
+
+	// From level 2 on.
+	readBack  readKind = 8
+	readFind  readKind = 9
+	readNamed readKind = 10
+	readRules readKind = 11
 )
 
 // readCallOf is one question about a space.
@@ -51,6 +59,10 @@ type readCallOf struct {
 	Index uint64        `cbor:"6,keyasint,omitempty"` // the state must have applied so much
 	Own   [][]byte      `cbor:"7,keyasint,omitempty"` // catalog.Write: what the asking box accepted and the state may lack
 	Any   bool          `cbor:"8,keyasint,omitempty"` // whatever the state has
+
+	// From level 2 on.
+	Query catalog.Query `cbor:"9,keyasint,omitzero"`
+	Date  int64         `cbor:"10,keyasint,omitempty"` // on the asker's wall, by which the ends of locks are told
 }
 
 // readReply answers it. Missing says that the path leads nowhere.
@@ -64,12 +76,16 @@ type readReply struct {
 	Code     string            `cbor:"7,keyasint,omitempty"`
 	More     bool              `cbor:"8,keyasint,omitempty"` // the list was cut to fit a frame
 	Applied  uint64            `cbor:"9,keyasint,omitempty"` // of the state that answered; zero when it may be behind what the asker saw
+	Rules    catalog.Rules     `cbor:"10,keyasint,omitzero"`
 }
 
 // fit cuts a list of entries until the reply fits a frame: their properties may be large.
 func (r readReply) fit() readReply {
 	for len(r.Entries) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrame {
 		r.Entries, r.More = r.Entries[:len(r.Entries)/2], true
+	}
+	for len(r.Found) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrame {
+		r.Found, r.More = r.Found[:len(r.Found)/2], true
 	}
 	return r
 }
@@ -113,9 +129,13 @@ func orMissing(err error) error {
 // List returns at most limit entries of a directory in the order of their names,
 // beginning behind the name after ("" for the first). Their contents have a size only.
 func (s *Space) List(ctx context.Context, path, after string, limit int) ([]catalog.Entry, error) {
+	return s.list(ctx, readList, path, after, limit)
+}
+
+func (s *Space) list(ctx context.Context, kind readKind, path, after string, limit int) ([]catalog.Entry, error) {
 	var list []catalog.Entry
 	for {
-		r, err := s.ask(ctx, readCallOf{Kind: readList, Path: path, From: after, Limit: limit - len(list)})
+		r, err := s.ask(ctx, readCallOf{Kind: kind, Path: path, From: after, Limit: limit - len(list)})
 		if err != nil {
 			return nil, err
 		}
@@ -150,7 +170,7 @@ func (s *Space) Locks(ctx context.Context) ([]catalog.Lock, error) {
 // gives maxSearch at most.
 func (s *Space) Search(ctx context.Context, text string, limit int) (found []catalog.Found, more bool, err error) {
 	r, err := s.ask(ctx, readCallOf{Kind: readSearch, Path: text, Limit: limit})
-	return r.Found, len(r.Found) >= limit || len(r.Found) == maxSearch && s.here() == nil, err
+	return r.Found, r.More || len(r.Found) >= limit || len(r.Found) == maxSearch && s.here() == nil, err
 }
 
 // Stats returns how much the space holds.
@@ -197,12 +217,19 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 	if len(holders) == 0 {
 		return readReply{}, ErrNoSpace
 	}
+	if holders = s.n.readers(holders, q.Kind); len(holders) == 0 {
+		return readReply{}, ErrOldBox
+	}
+	if s.level() >= 2 {
+		q.Date = s.n.now().UnixMilli()
+	}
 	q.Index, q.Own = s.unsettled(q.Any)
 	r, err := s.askHolders(ctx, q, s.n.sortedByRTT(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
 	s.sawUpTo(r.Applied)
+	r.drawDigests()
 	return r, codes()[r.Code]
 }
 
@@ -289,56 +316,81 @@ func (s *Space) sawUpTo(index uint64) {
 	s.seen = max(s.seen, index)
 }
 
+// answerHere answers from a replica of this box. While that is of level 1, the digests of directories
+// follow from where it is; the term tells two branches of one era apart.
 func (s *Space) answerHere(rep *replica, q readCallOf) (r readReply, err error) {
-	err = s.view(rep, func(v catalog.View) error {
-		r, err = look(v, q)
+	old, now := rep.level() < 2, rep.clock()
+	var where []byte
+	err = s.viewAt(rep, func(v catalog.View, applied uint64, open catalog.Digest) error {
+		where = binary.BigEndian.AppendUint64(open[:], applied)
+		r, err = look(v, q, now)
 		return err
 	})
+	if old {
+		_, term := rep.state.Applied()
+		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.members.Load().era, term)))
+	}
 	return r, err
 }
 
-// look reads one answer from a view.
-func look(v catalog.View, q readCallOf) (r readReply, err error) {
-	limit := q.Limit
+// bounded returns how many rows one answer has at most.
+func bounded(limit int) int {
 	if limit <= 0 || limit > maxList {
-		limit = maxList
+		return maxList
 	}
+	return limit
+}
+
+// look reads one answer from a view.
+func look(v catalog.View, q readCallOf, now catalog.Clock) (r readReply, err error) {
 	switch q.Kind {
 	case readStat:
 		var e catalog.Entry
 		if e, err = v.Stat(q.Path); err == nil {
 			r.Entries = []catalog.Entry{e}
 		}
-	case readList:
-		r.Entries, err = list(v, q.Path, q.From, limit)
+	case readList, readBack, readFind, readNamed:
+		return lookInto(v, q)
 	case readVersions:
 		var e catalog.Entry
 		if e, err = v.Stat(q.Path); err == nil {
 			r.Versions = v.Versions(e.Node)
 		}
 	case readRemoved:
-		r.Removed = v.Removed(q.From, limit)
+		r.Removed = v.Removed(q.From, bounded(q.Limit))
 	case readLocks:
-		r.Locks = v.Locks()
+		r.Locks = v.Locks(catalog.Clock{Time: now.Time, Date: cmp.Or(q.Date, now.Date)})
 	case readSearch:
 		r.Found = v.Search(q.Path, q.Limit)
 	case readStats:
 		r.Stats = v.Stats()
+	case readRules:
+		r.Rules = v.Rules()
 	default:
 		err = errors.New("read: unknown kind")
 	}
 	return r, err
 }
 
-func list(v catalog.View, path, from string, limit int) ([]catalog.Entry, error) {
-	e, err := v.Stat(path)
-	if err != nil {
-		return nil, err
+// lookInto answers a question about what is in a directory.
+func lookInto(v catalog.View, q readCallOf) (r readReply, err error) {
+	dir, err := v.Stat(q.Path)
+	switch {
+	case err != nil:
+	case !dir.IsDir:
+		err = catalog.ErrNotDirectory
+	case q.Kind == readList:
+		r.Entries = v.List(dir.Node, q.From, bounded(q.Limit))
+	case q.Kind == readBack:
+		r.Entries = v.ListBack(dir.Node, q.From, bounded(q.Limit))
+	case q.Kind == readFind:
+		r.Found = v.Find(dir.Node, q.Query, bounded(q.Limit))
+	default:
+		if e, ok := v.Named(dir.Node, q.From); ok {
+			r.Entries = []catalog.Entry{e}
+		}
 	}
-	if !e.IsDir {
-		return nil, catalog.ErrNotDirectory
-	}
-	return v.List(e.Node, from, limit), nil
+	return r, err
 }
 
 // serveRead answers another box from the replica here.
@@ -404,7 +456,7 @@ func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCallOf) (r readRe
 		q.Limit = min(q.Limit, maxSearch)
 	}
 	err = viewWith(rep, ws, func(v catalog.View) error {
-		r, err = look(v, q)
+		r, err = look(v, q, rep.clock())
 		return err
 	})
 	return r, err

@@ -40,6 +40,7 @@ type replica struct {
 	work      *mail // for the applier
 	unflushed bool  // the applier's: the last flush failed
 	debt      *debt
+	reckoning reckoning
 	life      context.Context // ends when the replica is given up or begun anew, and with the Node
 	end       context.CancelFunc
 
@@ -144,6 +145,7 @@ func (r *replica) loadMembers() error {
 	return r.state.View(func(rd kv.Reader) error {
 		m, err := readMembers(rd)
 		r.members.Store(&m)
+		r.reckoning.learn(catalog.View{Reader: rd}, r.n.now())
 		return err
 	})
 }

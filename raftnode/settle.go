@@ -66,6 +66,7 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 		if err == nil && (result{write: out}).decided() { // the bytes of a refused one are kept, too
 			r.debt.expect(index, w.Op.Content, boxesOf(m, e.Holders))
 		}
+		r.reckoning.learn(catalog.View{Reader: tx}, r.n.now())
 		if out.Index != index && !m.haveBytes(w.Op.Content, e.Holders) {
 			kept = min(kept, 1)
 		}
@@ -224,7 +225,7 @@ func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry) error {
 	}
 	if e.Kind == entryWrite {
 		var err error
-		if e.Body, err = floorOf(e.Body, g.mem.era); err != nil {
+		if e.Body, err = g.stamp(e.Body); err != nil {
 			return err
 		}
 	}

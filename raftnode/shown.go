@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 
@@ -17,29 +18,34 @@ type shown struct {
 	applied uint64          // the state's, when it was made
 	writes  []catalog.Write // applied in this order
 	layer   *kv.Layer       // its base is read only while it is made
+	digest  catalog.Digest  // of the writes
 	whole   bool            // every write found what it builds on
 }
 
-// over returns a layer with the writes above the state r of rep at applied. What was
-// made before is used as far as it goes: while the other houses are away, one more
+// over returns a layer with the writes above the state r of rep at applied, and their digest.
+// What was made before is used as far as it goes: while the other houses are away, one more
 // write costs one more step.
-func (c *shown) over(rep *replica, r kv.Reader, applied uint64, ws []catalog.Write) (*kv.Layer, error) {
+func (c *shown) over(rep *replica, r kv.Reader, applied uint64, ws []catalog.Write) (*kv.Layer, catalog.Digest, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.begins(rep, applied, ws) {
 		c.rep, c.applied, c.writes, c.layer, c.whole = rep, applied, nil, kv.NewLayer(r), true
+		c.digest = catalog.Digest{}
 	}
 	layer := c.layer.Over(r)
 	if more := ws[len(c.writes):]; len(more) > 0 {
 		left, err := overlay(layer, applied+uint64(len(c.writes)), more)
 		if err != nil {
 			c.layer, c.whole = nil, false
-			return nil, err
+			return nil, c.digest, err
+		}
+		for _, w := range more {
+			c.digest = c.digest.And(fmt.Append(nil, w.ID, w.Level))
 		}
 		c.writes, c.whole, c.layer = ws, left == 0, layer
 		layer = layer.Over(r) // its own copy: others read it, too
 	}
-	return layer, nil
+	return layer, c.digest, nil
 }
 
 // forget frees what was made.
@@ -58,5 +64,5 @@ func (c *shown) begins(rep *replica, applied uint64, ws []catalog.Write) bool {
 	if len(c.writes) == 0 || &ws[0] == &c.writes[0] {
 		return true
 	}
-	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID })
+	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID && a.Level == b.Level })
 }

@@ -55,7 +55,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 			applyWrite(t, rep, index, catalog.Write{ID: other, Time: 1, Floor: other.Seq, Op: catalog.Op{
 				Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("other %d", i), ModTime: 1}})
 		case 4: // one that is kept nowhere yet is not shown
-			if _, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}); err != nil {
+			if _, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -67,7 +67,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 			}
 		}
 		err := viewWith(rep, kept, func(v catalog.View) error {
-			r, err := look(v, readCallOf{Kind: readList})
+			r, err := look(v, readCallOf{Kind: readList}, catalog.Clock{})
 			for _, e := range r.Entries {
 				want = append(want, e.Name)
 			}
@@ -122,7 +122,7 @@ func TestKeptAndSettledAtOnce(t *testing.T) {
 	s, _ := waitingSpace(t, 0)
 	var wg sync.WaitGroup
 	for i := range 100 {
-		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1})
+		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -30,21 +31,24 @@ type Space struct {
 	n  *Node
 	id ident.ShardID
 
-	mu      sync.Mutex // guards what follows
-	inc     uint64     // incarnation of the writes that are accepted now; zero: none was yet
-	era     uint64     // of the space, in which they are
-	seq     uint64
-	pending []*pending // accepted or on their way, in order
-	journal *journal.Journal
-	change  chan struct{}
-	seen    uint64          // index up to which readers here were answered without a replica here
-	recent  []catalog.Write // the last ones settled while no replica was here
-	slots   chan struct{}   // bounds the writes that are sent side by side
-	closed  bool            // the Node has ended: nothing is accepted any more
-	seeing  []catalog.Write // what visible returned last; nil: to be gathered. Never changed, only replaced
+	mu       sync.Mutex // guards what follows
+	inc      uint64     // incarnation of the writes that are accepted now; zero: none was yet
+	era      uint64     // of the space, in which they are
+	seq      uint64
+	pending  []*pending // accepted or on their way, in order
+	journal  *journal.Journal
+	change   chan struct{}
+	seen     uint64          // index up to which readers here were answered without a replica here
+	recent   []catalog.Write // the last ones settled while no replica was here
+	slots    chan struct{}   // bounds the writes that are sent side by side
+	closed   bool            // the Node has ended: nothing is accepted any more
+	seeing   []catalog.Write // what visible returned last; nil: to be gathered. Never changed, only replaced
+	seeingAt uint64          // the level of those
 
 	keeping sync.Mutex // held while writes go to the journal, and while it is opened and closed; before mu
 	shown   shown
+	sums    sums
+	rules   atomic.Pointer[catalog.Rules] // once they change no more
 }
 
 // Space returns the space of an ID, also while this box knows nothing of it yet.
@@ -81,17 +85,22 @@ func (s *Space) changed() {
 
 // view shows the state here with this box's unsettled writes on top, each once.
 func (s *Space) view(rep *replica, fn func(catalog.View) error) error {
+	return s.viewAt(rep, func(v catalog.View, _ uint64, _ catalog.Digest) error { return fn(v) })
+}
+
+// viewAt is view that tells the index of the state, and a digest of the writes on top.
+func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, open catalog.Digest) error) error {
 	ws := s.above(rep)
 	return rep.state.ViewAt(func(r kv.Reader, applied uint64) error {
 		if len(ws) == 0 {
 			s.shown.forget()
-			return fn(catalog.View{Reader: r})
+			return fn(catalog.View{Reader: r}, applied, catalog.Digest{})
 		}
-		layer, err := s.shown.over(rep, r, applied, ws)
+		layer, open, err := s.shown.over(rep, r, applied, ws)
 		if err != nil {
 			return err
 		}
-		return fn(catalog.View{Reader: layer})
+		return fn(catalog.View{Reader: layer}, applied, open)
 	})
 }
 

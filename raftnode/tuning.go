@@ -24,6 +24,7 @@ const (
 	snapshotHold     = 2 * time.Minute  // a copy of the state stays fresh so long
 	snapshotUnheard  = 4 * time.Second  // a box that says for so long that it fetches none was not told
 	snapshotPatience = 30 * time.Minute // a box may take so long to fetch one
+	tidyEvery        = time.Second
 	planEvery        = 2 * time.Second
 	matchSlack       = 64 // entries of which a learner may still owe chunks when it becomes a voter
 	leaderMoveEvery  = time.Minute

@@ -36,10 +36,16 @@ type pending struct {
 	journaled bool
 	lagging   bool
 	dropped   bool // it is no longer among Space.pending; guarded by Space.mu, too
+
+	// See promise.go; guarded by Space.mu.
+	insists  bool // nobody is answered with yes before it is decided
+	promised bool
+	status   catalog.Status // as it was decided; zero before
 }
 
+// newPending takes up a write. A journal of level 1 does not say what it has promised: all, then.
 func newPending(w catalog.Write, journaled bool) *pending {
-	return &pending{write: w, journaled: journaled, done: make(chan struct{})}
+	return &pending{write: w, journaled: journaled, promised: w.Promised || journaled && w.Level == 0, done: make(chan struct{})}
 }
 
 // Write has op happen in the space. It returns when the write is committed and
@@ -47,7 +53,8 @@ func newPending(w catalog.Write, journaled bool) *pending {
 // once the journal here holds it. On a disk without any room nothing is accepted
 // (chunk.ErrFull). kept is the number of houses that have it on
 // disk; 1 means that it is kept here and on its way. With insist of 2 or more it
-// returns ErrNeedsHouse instead of an answer from one house.
+// returns ErrNeedsHouse instead of an answer from one house. ErrOldBox refuses a kind
+// of op that the circle does not read yet.
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (out catalog.Outcome, kept int, err error) {
 	if s.n.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
@@ -55,7 +62,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if insist > 1 && (s.apart() || s.membership().keptIn(s.n.houseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
-	p, err := s.accept(author, op)
+	p, err := s.accept(author, op, insist > 1)
 	if err != nil {
 		return out, 0, err
 	}
@@ -96,8 +103,12 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	case insist > 1:
 		return out, 1, ErrNeedsHouse
 	}
+	if out = s.tentative(p, out); !out.Status.Refused() && !s.promise(p) {
+		<-p.done
+		return p.res.write, p.res.kept, nil
+	}
 	s.changed()
-	return s.tentative(p, out), 1, nil
+	return out, 1, nil
 }
 
 // tentative is the outcome as this house alone can know it: what the write does
@@ -117,7 +128,14 @@ func (s *Space) tentative(p *pending, out catalog.Outcome) catalog.Outcome {
 }
 
 // accept gives an operation its place in this box's order.
-func (s *Space) accept(author ident.AccountID, op catalog.Op) (*pending, error) {
+func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pending, error) {
+	level, now := s.level(), int64(0)
+	if op.Kind.Needs() > level {
+		return nil, ErrOldBox
+	}
+	if rep := s.here(); rep != nil {
+		now = rep.clock().Time
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -127,13 +145,14 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op) (*pending, error) 
 		s.inc, s.era, s.seq = newIncarnation(era), era, 0
 	}
 	w := catalog.Write{
-		ID:     catalog.WriteID{Box: s.n.cfg.Box, Inc: s.inc, Seq: s.seq + 1},
-		Author: author,
-		Time:   s.n.now().UnixMilli(),
-		Where:  s.n.houseName(),
-		After:  s.before(op),
-		Op:     op,
-	}
+		ID:       catalog.WriteID{Box: s.n.cfg.Box, Inc: s.inc, Seq: s.seq + 1},
+		Author:   author,
+		Time:     s.n.now().UnixMilli(),
+		Where:    s.n.houseName(),
+		After:    s.before(op),
+		Op:       op,
+		Accepted: now,
+	}.For(level)
 	w.Floor = w.ID.Seq
 	for _, p := range s.pending {
 		if p.write.ID.Inc == s.inc && !p.lagging {
@@ -145,6 +164,7 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op) (*pending, error) 
 	}
 	s.seq++
 	p := newPending(w, false)
+	p.insists = insists
 	s.pending = append(s.pending, p)
 	return p, nil
 }
@@ -178,11 +198,7 @@ func (s *Space) keepThem(upTo *pending, lagging bool) error {
 	if err != nil || len(fresh) == 0 {
 		return err
 	}
-	ws := make([]catalog.Write, len(fresh))
-	for i, p := range fresh {
-		ws[i] = p.write
-	}
-	if err := s.journal.Append(ws...); err != nil { // only who holds keeping changes s.journal
+	if err := s.journal.Append(s.forJournal(fresh)...); err != nil { // only who holds keeping changes s.journal
 		return err
 	}
 	s.mu.Lock()
@@ -232,11 +248,14 @@ func (p *pending) decided() bool {
 func (s *Space) visible() []catalog.Write {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.seeing == nil {
-		s.seeing = []catalog.Write{}
+	if len(s.pending) == 0 {
+		return nil
+	}
+	if level := s.level(); s.seeing == nil || s.seeingAt != level {
+		s.seeing, s.seeingAt = []catalog.Write{}, level
 		for _, p := range s.pending {
 			if p.journaled || p.lagging {
-				s.seeing = append(s.seeing, p.write)
+				s.seeing = append(s.seeing, p.at(level))
 			}
 		}
 	}
@@ -249,16 +268,18 @@ func (s *Space) send(life context.Context, p *pending) {
 	if !s.waitFor(life, p) {
 		return
 	}
-	w, pause, began := p.write, retryMin, time.Now()
+	after, pause, began := p.write.After, retryMin, time.Now()
 	for life.Err() == nil {
 		select {
 		case s.slots <- struct{}{}: // for one try: what cannot be sent keeps nothing else from it
 		case <-life.Done():
 			return
 		}
+		w := s.offered(p)
+		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
-		if err == nil && !res.again() {
+		if err == nil && !res.again() && s.takes(p, res.write) {
 			s.settled(life, p, res)
 			return
 		}
@@ -267,7 +288,7 @@ func (s *Space) send(life context.Context, p *pending) {
 			s.n.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.write.Status == catalog.Unresolved && time.Since(began) > orphanAfter:
 			s.n.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
-			w.After = nil
+			after = nil
 		}
 		select {
 		case <-life.Done():
@@ -368,6 +389,7 @@ func (s *Space) offerAgain(p *pending) {
 		return
 	}
 	again := newPending(p.write, p.journaled)
+	again.promised = !p.status.Refused()
 	s.pending[i], s.seeing = again, nil
 	s.n.spawn(func(life context.Context) { s.send(life, again) })
 }

@@ -54,6 +54,17 @@ func openDoor(t *testing.T) *door {
 	return serve(t, store, cfg)
 }
 
+// atBothLevels runs a test at a circle that has an old box, and at one that has none.
+func atBothLevels(t *testing.T, test func(*testing.T, *door)) {
+	for level, name := range []string{"level 1", "level 2"} {
+		t.Run(name, func(t *testing.T) {
+			d := openDoor(t)
+			d.store.Level = uint64(level + 1)
+			test(t, d)
+		})
+	}
+}
+
 func serve(t *testing.T, store *spacetest.Store, cfg Config) *door {
 	t.Helper()
 	mux := http.NewServeMux()

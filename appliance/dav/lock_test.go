@@ -141,8 +141,9 @@ func TestLockTime(t *testing.T) {
 // TestALockStaysAtItsPlace: a program writes a new file, renames it over the old one and
 // saves once more, as editors, sed -i and rsync do in a mounted folder. The lock of the new
 // file's first name ends, that of the place holds for what stands there now.
-func TestALockStaysAtItsPlace(t *testing.T) {
-	d := openDoor(t)
+func TestALockStaysAtItsPlace(t *testing.T) { atBothLevels(t, aLockStaysAtItsPlace) }
+
+func aLockStaysAtItsPlace(t *testing.T, d *door) {
 	lock := func(path string) string {
 		a := d.do("LOCK", path, lockBody, "Timeout: Second-300", "Depth: 0")
 		if a.status != 200 && a.status != 201 {
@@ -169,8 +170,9 @@ func TestALockStaysAtItsPlace(t *testing.T) {
 }
 
 // TestLocksInsideMovedFolders end at the old place and hold at the new one.
-func TestLocksInsideMovedFolders(t *testing.T) {
-	d := openDoor(t)
+func TestLocksInsideMovedFolders(t *testing.T) { atBothLevels(t, locksInsideMovedFolders) }
+
+func locksInsideMovedFolders(t *testing.T, d *door) {
 	for _, dir := range []string{"/a", "/b"} {
 		d.want(201, "MKCOL", dir, "")
 		d.want(201, "PUT", dir+"/f", "x")
@@ -185,8 +187,9 @@ func TestLocksInsideMovedFolders(t *testing.T) {
 }
 
 // TestLocksEndWithWhatIsRemoved, so that what is brought back is free.
-func TestLocksEndWithWhatIsRemoved(t *testing.T) {
-	d := openDoor(t)
+func TestLocksEndWithWhatIsRemoved(t *testing.T) { atBothLevels(t, locksEndWithWhatIsRemoved) }
+
+func locksEndWithWhatIsRemoved(t *testing.T, d *door) {
 	d.want(201, "MKCOL", "/a", "")
 	d.want(201, "PUT", "/a/f", "x")
 	token := d.lock("/a/f")

@@ -8,8 +8,12 @@ import (
 // TestOneOfTwoNamesThatCountAsTheSame: what is answered as stored is found under its
 // name; the second name is refused, whoever asks how, and touches the first one never.
 func TestOneOfTwoNamesThatCountAsTheSame(t *testing.T) {
-	for _, names := range [][2]string{{"README", "readme"}, {"\u00c9t\u00e9", "\u00e9t\u00e9"}, {"ilik", "\u0131l\u0131k"}, {"\u0130stanbul", "istanbul"}} {
+	for names, level := range map[[2]string]uint64{
+		{"README", "readme"}: 2, {"Été", "été"}: 2, {"Straße", "STRASSE"}: 2, {"Masse", "Maße"}: 2, {"ﬁle", "File"}: 2,
+		{"readme", "README"}: 1, {"ilik", "ılık"}: 1, {"İstanbul", "istanbul"}: 1,
+	} {
 		d := openDoor(t)
+		d.store.Level = level
 		first, second := "/"+escapePath(names[0]), "/"+escapePath(names[1])
 		d.want(201, "PUT", first, "one")
 		d.want(201, "PUT", "/x", "two")
@@ -28,6 +32,19 @@ func TestOneOfTwoNamesThatCountAsTheSame(t *testing.T) {
 		d.want(201, "MOVE", first, "", "Destination: "+d.url+second)
 		d.wantBody(second, "one")
 		d.want(404, "GET", first, "")
+	}
+}
+
+func TestNamesThatAreTwo(t *testing.T) {
+	for names, level := range map[[2]string]uint64{{"ilik", "ılık"}: 2, {"İstanbul", "istanbul"}: 2, {"Masse", "Maße"}: 1} {
+		d := openDoor(t)
+		d.store.Level = level
+		for _, name := range names {
+			d.want(201, "PUT", "/"+escapePath(name), name)
+		}
+		for _, name := range names {
+			d.wantBody("/"+escapePath(name), name)
+		}
 	}
 }
 

@@ -50,7 +50,7 @@ func (e *entry) Readdir(int) ([]fs.FileInfo, error) {
 }
 
 // DeadProps returns the stored properties, and those live ones that the library
-// leaves out: locks, creation date, quota.
+// leaves out: locks, creation date, quota, the ETag of a folder.
 func (e *entry) DeadProps() (map[xml.Name]webdav.Property, error) {
 	if err := e.tree.about(); err != nil {
 		return nil, err
@@ -68,6 +68,9 @@ func (e *entry) DeadProps() (map[xml.Name]webdav.Property, error) {
 	}
 	if e.info.Dir {
 		maps.Copy(live, e.tree.quota())
+		if tag := e.info.ETag(); tag != "" {
+			live["getetag"] = tag
+		}
 	}
 	for name, value := range live {
 		n := xml.Name{Space: "DAV:", Local: name}
@@ -78,10 +81,7 @@ func (e *entry) DeadProps() (map[xml.Name]webdav.Property, error) {
 
 // Patch stores changed properties, all or none.
 func (e *entry) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
-	c := propChange{props: maps.Clone(e.info.Props)}
-	if c.props == nil {
-		c.props = map[string][]byte{}
-	}
+	c := propChange{props: map[string][]byte{}}
 	for _, patch := range patches {
 		for _, p := range patch.Props {
 			status := c.apply(p, patch.Remove)
@@ -104,7 +104,7 @@ func (e *entry) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
 
 // A propChange is a PROPPATCH on its way.
 type propChange struct {
-	props   map[string][]byte // as they will be stored
+	props   map[string][]byte // those that change; nil for one that is removed
 	dates   dateWish
 	names   []xml.Name
 	bad     []int // for each name the status that says why it cannot be, else 0
@@ -119,14 +119,14 @@ func (c *propChange) apply(p webdav.Property, remove bool) (status int) {
 	case isLive(p.XMLName) && (remove || kind == noDate):
 		status = http.StatusForbidden
 	case remove:
-		delete(c.props, key)
+		c.props[key] = nil
 	case kind != noDate && !c.dates.take(kind, p):
 		status = http.StatusConflict // 200 would say that it was kept
 	case !isLive(p.XMLName):
 		c.props[key] = value
 	}
 	if kind == made && status == 0 {
-		if delete(c.props, madeKey); !remove {
+		if c.props[madeKey] = nil; !remove {
 			c.props[madeKey] = strconv.AppendInt(nil, c.dates.made.UnixMilli(), 10)
 		}
 	}

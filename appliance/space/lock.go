@@ -123,6 +123,9 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (Answer, error) {
 
 // writeAt is write for what takes something away from places, or puts something else there.
 func (f *FS) writeAt(ctx context.Context, s slot, op catalog.Op, insist int, places ...string) (Answer, error) {
+	if rules, err := f.cfg.Store.Rules(ctx); err == nil && rules.Level >= 2 { // the catalog sees to the locks
+		return f.write(ctx, s, op, insist)
+	}
 	locks, err := f.Locks(ctx)
 	if err != nil {
 		return Answer{}, err
@@ -135,7 +138,7 @@ func (f *FS) writeAt(ctx context.Context, s slot, op catalog.Op, insist int, pla
 }
 
 // leaveLocks makes locks those of their places (RFC 4918 §7.6), after something came to
-// the places or went; the catalog has them go along with what they lock. A lock holds for
+// the places or went; a catalog of level 1 has them go along with what they lock. A lock holds for
 // what stands at its place now, and ends when nothing does: a program that writes a new
 // file, renames it over the old one and goes on writing has its lock.
 //

@@ -21,6 +21,10 @@ type Names interface {
 	// List returns up to limit entries of a directory in the order of their names, beginning behind from.
 	// Their contents have a size only.
 	List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error)
+	// Named returns what has a name in a directory, or one that counts as the same; nil when nothing has.
+	Named(ctx context.Context, dir, name string) (*catalog.Entry, error)
+	// Rules tells by which rules the space is kept.
+	Rules(ctx context.Context) (catalog.Rules, error)
 	// Search returns up to limit entries whose names have all words of the text, in any order
 	// and whatever the accents; more says that there may be others.
 	Search(ctx context.Context, text string, limit int) (found []catalog.Found, more bool, err error)
@@ -97,6 +101,8 @@ type Info struct {
 	Node catalog.NodeID
 	// Version names the content of a file.
 	Version catalog.WriteID
+	// Digest is that of a directory: it changes with anything below.
+	Digest catalog.Digest
 	// Dir tells a directory; it has no Size.
 	Dir bool
 	// Size is in bytes.
@@ -111,8 +117,12 @@ type Info struct {
 	Props map[string][]byte
 }
 
-// ETag returns the version with the quotes of HTTP; empty for a directory.
+// ETag returns the version of a file or the digest of a directory, with the quotes of HTTP;
+// empty where it is not known.
 func (i Info) ETag() string {
+	if i.Digest != (catalog.Digest{}) {
+		return `"` + i.Digest.String() + `"`
+	}
 	if i.Dir || i.Version == (catalog.WriteID{}) {
 		return ""
 	}
@@ -121,7 +131,7 @@ func (i Info) ETag() string {
 
 func infoOf(p string, e catalog.Entry) Info {
 	_, name := Split(p)
-	return Info{Path: p, Name: name, Node: e.Node, Version: e.Version, Dir: e.IsDir, Size: e.Size,
+	return Info{Path: p, Name: name, Node: e.Node, Version: e.Version, Digest: e.Digest, Dir: e.IsDir, Size: e.Size,
 		ModTime: ownTime(e), Created: timeOf(e.Created), Author: e.Author, Props: e.Props}
 }
 
@@ -190,21 +200,40 @@ const page = 1000
 
 // each calls fn with every entry of a directory.
 func (f *FS) each(ctx context.Context, p string, fn func(catalog.Entry) error) error {
-	for from := ""; ; {
-		entries, err := f.cfg.Store.List(ctx, p[1:], from, page)
-		if err != nil {
-			return fromStore(err)
-		}
-		for _, e := range entries {
-			if err := fn(e); err != nil {
-				return err
-			}
-		}
-		if len(entries) < page {
-			return nil
-		}
-		from = entries[len(entries)-1].Name
+	all, err := f.entries(ctx, p)
+	if err != nil {
+		return fromStore(err)
 	}
+	for _, e := range all {
+		if err := fn(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// entries reads a directory page by page, and again if names were converted meanwhile: a program
+// would take one that passed from a later page to an earlier one for removed.
+func (f *FS) entries(ctx context.Context, p string) (all []catalog.Entry, err error) {
+	rules, err := f.cfg.Store.Rules(ctx)
+	for from := ""; err == nil; err = ctx.Err() {
+		more, err := f.cfg.Store.List(ctx, p[1:], from, page)
+		if all = append(all, more...); err != nil || len(all) < page {
+			return all, err
+		}
+		now, err := f.cfg.Store.Rules(ctx)
+		switch {
+		case err != nil:
+			return nil, err
+		case now.Converted != rules.Converted:
+			all, from, rules = nil, "", now
+		case len(more) < page:
+			return all, nil
+		default:
+			from = more[len(more)-1].Name
+		}
+	}
+	return nil, err
 }
 
 // Search returns up to limit files and directories whose names have all words of the text;

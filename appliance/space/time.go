@@ -3,6 +3,7 @@ package space
 import (
 	"context"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -50,23 +51,26 @@ func withTime(props map[string][]byte, stored int64, t time.Time) map[string][]b
 // early reports whether the catalog has no such time.
 func early(t time.Time) bool { return !t.IsZero() && t.UnixMilli() < 1 }
 
-// SetProps replaces the dead properties of a file or directory.
+// SetProps changes the dead properties of a file or directory that it names; a nil value removes one.
+// The others stay, also those that another house sets at the same time.
 func (f *FS) SetProps(ctx context.Context, p string, props map[string][]byte, opt WriteOptions) (Answer, error) {
 	return f.SetTime(ctx, p, props, time.Time{}, opt)
 }
 
 // SetTime is SetProps that gives the file or directory its own time, too, unless that is
 // zero. The content stays the version that it is.
-func (f *FS) SetTime(ctx context.Context, p string, props map[string][]byte, modified time.Time, opt WriteOptions) (Answer, error) {
+func (f *FS) SetTime(ctx context.Context, p string, named map[string][]byte, modified time.Time, opt WriteOptions) (Answer, error) {
 	s, err := f.orRoot(ctx, p)
 	if err != nil {
 		return Answer{}, err
 	}
-	op := catalog.Op{Kind: catalog.SetProps, Dir: s.dir.Node, Name: s.name, Node: s.entry.Node, Base: s.entry.Version, Props: props}
+	props := changed(s.entry.Props, named)
+	op := catalog.Op{Kind: catalog.SetProps, Dir: s.dir.Node, Name: s.name, Node: s.entry.Node, Base: s.entry.Version,
+		Props: props, Only: slices.Sorted(maps.Keys(named))}
 	switch {
 	case modified.IsZero() || modified.Equal(ownTime(*s.entry)):
 	case s.entry.IsDir || early(modified):
-		op.Props = withTime(props, s.entry.ModTime, modified)
+		op.Props, op.Only = withTime(props, s.entry.ModTime, modified), append(op.Only, timeProp)
 	default:
 		e, err := f.stat(ctx, s.path) // with its content
 		if err != nil {
@@ -75,19 +79,25 @@ func (f *FS) SetTime(ctx context.Context, p string, props map[string][]byte, mod
 		// The same bytes again: no new version, but the time is another.
 		op.Kind, op.Content, op.ModTime, op.If.Match = catalog.Put, &e.Content, modified.UnixMilli(), &e.Version
 		op.Node, op.Base = e.Node, e.Version
-		if op.Props = maps.Clone(props); len(props) == 0 { // a Put without any keeps those that are there
-			op.Props = withTime(nil, op.ModTime, modified)
-		}
+		op.Props, op.Only = withTime(props, op.ModTime, modified), append(op.Only, timeProp)
 	}
-	if sizeOf(op.Props) > catalog.MaxProps {
+	if len(op.Only) == 0 { // none named would be all
+		op.Only = []string{timeProp}
+	}
+	if !catalog.PropsFit(op.Props) || !catalog.PropsFit(named) {
 		return Answer{}, ErrTooMany
 	}
 	return f.write(ctx, s, op, opt.Insist)
 }
 
-func sizeOf(props map[string][]byte) (size int) {
-	for name, value := range props {
-		size += len(name) + len(value)
+// changed returns the properties with others set, or removed where those are nil.
+func changed(props, by map[string][]byte) map[string][]byte {
+	all := map[string][]byte{}
+	maps.Copy(all, props)
+	for name, value := range by {
+		if all[name] = value; value == nil {
+			delete(all, name)
+		}
 	}
-	return size
+	return all
 }

@@ -30,7 +30,10 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (Answer
 		return Answer{}, err
 	}
 	op := catalog.Op{Kind: catalog.Move, Dir: src.dir.Node, Name: src.name, Node: src.entry.Node, Base: src.entry.Placed,
-		ToDir: dst.dir.Node, ToName: dst.name, Overwrite: opt.Overwrite}
+		ToDir: dst.dir.Node, ToName: dst.name, Overwrite: opt.Overwrite, Over: &catalog.WriteID{}}
+	if dst.entry != nil {
+		op.Over = &dst.entry.Version
+	}
 	return f.writeAt(ctx, dst, op, opt.Insist, src.path, dst.path)
 }
 

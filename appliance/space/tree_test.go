@@ -195,7 +195,7 @@ func TestProps(t *testing.T) {
 	if got, _ := x.Stat(t.Context(), "/a"); string(got.Props["k"]) != "v" {
 		t.Errorf("a put lost the properties: %+v", got)
 	}
-	if _, err := x.SetProps(t.Context(), "/a", nil, space.WriteOptions{}); err != nil {
+	if _, err := x.SetProps(t.Context(), "/a", map[string][]byte{"k": nil}, space.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := x.Stat(t.Context(), "/a"); len(got.Props) != 0 {

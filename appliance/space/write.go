@@ -109,16 +109,11 @@ func (f *FS) slot(ctx context.Context, p string) (s slot, err error) {
 
 // named returns what has a name in a directory, or else what has one that counts as the same.
 func (f *FS) named(ctx context.Context, dir, name string) (exact, other *catalog.Entry, err error) {
-	near, err := f.cfg.Store.List(ctx, dir[1:], catalog.Before(name), 1)
-	switch {
-	case err != nil:
-		return nil, nil, fromStore(err)
-	case len(near) == 0 || !catalog.SameName(near[0].Name, name):
-		return nil, nil, nil
-	case near[0].Name == name:
-		return &near[0], nil, nil
+	e, err := f.cfg.Store.Named(ctx, dir[1:], name)
+	if e != nil && e.Name == name {
+		return e, nil, nil
 	}
-	return nil, &near[0], nil
+	return nil, e, fromStore(err)
 }
 
 // noParent says why a directory does not exist: because one on the way has another name
@@ -190,7 +185,7 @@ func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (An
 	}
 	if early(opt.ModTime) {
 		if len(op.Props) == 0 && s.entry != nil {
-			op.Props = s.entry.Props
+			op.Props, op.Only = s.entry.Props, []string{timeProp}
 		}
 		op.Props = withTime(op.Props, op.ModTime, opt.ModTime)
 	}

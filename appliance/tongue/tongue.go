@@ -5,7 +5,6 @@ package tongue
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -111,15 +110,12 @@ func (t *Tongues) top(ctx context.Context, who ident.AccountID) (*space.FS, spac
 
 // Choose has a person be spoken to in a language; nil leaves it to their browser again.
 func (t *Tongues) Choose(ctx context.Context, who ident.AccountID, w *words.Words) error {
-	fs, top, err := t.top(ctx, who)
+	fs, _, err := t.top(ctx, who)
 	if err != nil {
 		return err
 	}
-	props, lang := maps.Clone(top.Props), ""
-	if delete(props, property); w != nil {
-		if props == nil {
-			props = map[string][]byte{}
-		}
+	props, lang := map[string][]byte{property: nil}, ""
+	if w != nil {
 		lang = w.Lang()
 		props[property] = []byte(lang)
 	}

@@ -9,30 +9,22 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-const (
-	day = int64(24 * 60 * 60 * 1000)
-	// Keep is for how long old versions and removed files stay: 30 days in
-	// milliseconds of the catalog's time.
-	Keep = 30 * day
-	// maxAhead is how far one write may move the catalog's time on: a box whose
-	// clock is wrong must not purge what others removed yesterday.
-	maxAhead = day
-	// forgetSteps bounds how many outcomes one write makes forgotten.
-	forgetSteps = 256
-)
+// forgetSteps bounds how many outcomes one write makes forgotten.
+const forgetSteps = 256
 
 // Apply decides one write that stands at index in the log, and returns what became
 // of it. A write whose ID was decided before changes nothing and has the outcome it
-// had then. Holders tells whether enough replicas hold the chunks of the write; nil
-// says that it does not matter here. An error means a write that this program does
-// not understand: the shard must stop.
+// had then, unless it was refused and is binding now. Holders tells whether enough
+// replicas hold the chunks of the write; nil says that it does not matter here. An error
+// means a write that this program does not understand: the shard must stop.
 func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, error) {
 	t := &txn{View: View{tx}, tx: tx, w: &w, op: &w.Op, base: w.Op.Base}
 	if t.low = t.floor(w.ID); w.ID.Seq < t.low {
 		return Outcome{Status: Stale, Index: index}, nil
 	}
-	if out, ok := t.Outcome(w.ID); ok {
-		return out, nil
+	before, again := t.Outcome(w.ID)
+	if again && !(before.Status.Refused() && w.Binding()) {
+		return before, nil
 	}
 	for _, id := range w.After {
 		if !t.Decided(id) {
@@ -43,13 +35,17 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 		return Outcome{Status: NoHolders, Index: index}, nil
 	}
 	t.meta = t.View.meta()
+	if t.old() && w.Level == Level {
+		t.rise(index)
+	}
 	t.tick()
-	out, err := t.run()
+	out, err := t.run(again)
 	if err != nil {
 		return Outcome{}, fmt.Errorf("apply at index %d: %w", index, err)
 	}
 	out.Index = index
 	t.remember(out)
+	t.chain()
 	t.purge()
 	tx.Put(metaKey(), encode(t.meta))
 	return out, nil
@@ -63,21 +59,18 @@ type txn struct {
 	w    *Write
 	op   *Op
 	meta meta
-	when int64   // w.Time, unless that is too far ahead
+	when int64   // the date of the write; at level 1 not too far ahead
 	low  uint64  // the floor of the write's incarnation
 	base WriteID // op.Base, or the version that has its bytes now (meant)
+
+	touched []NodeID // directories whose digests change
+	change  Digest   // of what changed in them
 }
 
-// tick moves the catalog's time on.
-func (t *txn) tick() {
-	t.when = t.w.Time
-	if t.meta.Time > 0 {
-		t.when = min(t.when, t.meta.Time+maxAhead)
+func (t *txn) run(again bool) (Outcome, error) {
+	if again {
+		return t.mend(), nil
 	}
-	t.meta.Time = max(t.meta.Time, t.when)
-}
-
-func (t *txn) run() (Outcome, error) {
 	switch t.op.Kind {
 	case Put:
 		return t.put(), nil
@@ -95,6 +88,10 @@ func (t *txn) run() (Outcome, error) {
 		return t.setLock(), nil
 	case Unlock:
 		return t.unlock(), nil
+	case Purge:
+		return t.purgeMarked(), nil
+	case Tidy:
+		return t.tidy(), nil
 	}
 	return Outcome{}, fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalid, t.op.Kind)
 }
@@ -135,9 +132,12 @@ func (t *txn) at(status Status, e Entry) Outcome {
 	return Outcome{Status: status, Node: e.Node, Version: e.Version, Dir: e.Dir, Name: e.Name}
 }
 
-// refuse changes nothing, but keeps the bytes of a Put among the removed: its
-// author may have been told long ago, by a box that was apart, that they are kept.
+// refuse changes nothing, but keeps the bytes of a Put among the removed. A binding
+// write is not refused.
 func (t *txn) refuse(status Status) Outcome {
+	if t.w.Binding() {
+		return t.keepPromise()
+	}
 	if t.op.Kind != Put || t.op.Content.Size == 0 {
 		return Outcome{Status: status}
 	}
@@ -152,6 +152,9 @@ func (t *txn) refuse(status Status) Outcome {
 func (t *txn) fresh(dir NodeID, name string) Entry {
 	e := t.born(NodeOf(t.w.ID), dir, name)
 	e.Size, e.Props = t.op.Content.Size, t.op.Props
+	if t.op.Record {
+		e.Record = t.accepted()
+	}
 	return e
 }
 

@@ -111,12 +111,12 @@ func TestTimeGoesAtMostADayAhead(t *testing.T) {
 	s.put("/f", "one")
 	s.now += 400 * day
 	s.put("/f", "two")
-	if got := s.view().Time(); got != start+day {
+	if got := s.view().Clock().Time; got != start+day {
 		t.Errorf("got %d days ahead, want 1", (got-start)/day)
 	}
 	s.now = start - 400*day // a box whose clock is behind
 	s.put("/f", "three")
-	if got := s.view().Time(); got != start+day {
+	if got := s.view().Clock().Time; got != start+day {
 		t.Errorf("time went back to %d", got)
 	}
 	if e := s.stat("/f"); e.Changed != start-400*day || len(s.view().Versions(e.Node)) != 3 {
@@ -215,13 +215,13 @@ func TestLocks(t *testing.T) {
 	s.now += day / 48
 	s.done(ann, s.lockOp("/d", "one", true)) // refreshed
 	s.done(ann, s.moveOp("/d", "/e"))
-	locks := s.view().Locks()
+	locks := s.locks()
 	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].Author != ann || locks[0].Expires != s.now+day/24 {
 		t.Errorf("locks %+v", locks)
 	}
 	s.now += day / 24
 	s.done(bob, s.putOp("/e/f", "expired"))
-	if locks := s.view().Locks(); len(locks) != 0 {
+	if locks := s.locks(); len(locks) != 0 {
 		t.Errorf("expired, but %+v", locks)
 	}
 	checkInvariants(t, s.view())

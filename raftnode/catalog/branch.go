@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"maps"
@@ -27,9 +28,11 @@ type Hand struct {
 // after those that it builds on, and names them. Applied to theirs they obey the table
 // of conflicts, each once; after all of them nothing is left to yield. Of a place that
 // one side changed and the other removed, the file comes back: which was first cannot
-// be told. Locks are left behind, and removals that mine has forgotten after 30 days.
+// be told. Locks are left behind, and removals that mine has forgotten after 30 days
+// or purged. The writes are of the level of theirs, and promised.
 func Branch(mine, theirs View, hand Hand, yield func(Write) bool) {
 	b := &branch{mine: mine, theirs: theirs, hand: hand, yield: yield, dirs: map[NodeID]dirRef{}, placed: map[NodeID][]WriteID{}}
+	b.level = theirs.Level()
 	b.living(Root)
 	b.removed()
 }
@@ -39,6 +42,7 @@ type branch struct {
 	mine, theirs View
 	hand         Hand
 	yield        func(Write) bool
+	level        uint64 // of theirs
 	ended        bool
 	dirs         map[NodeID]dirRef
 	placed       map[NodeID][]WriteID // what moved or removed a node of theirs; an entry for each that was looked at
@@ -68,14 +72,15 @@ func (b *branch) emit(w Write) []WriteID {
 	w.After = slices.CompactFunc(slices.SortedFunc(slices.Values(w.After), WriteID.Compare), func(x, y WriteID) bool { return x == y })
 	w.After = w.After[max(0, len(w.After)-MaxAfter):]
 	if !b.ended {
-		b.ended = !b.yield(w)
+		w.Promised = true
+		b.ended = !b.yield(w.For(b.level))
 	}
 	return []WriteID{w.ID}
 }
 
 // living goes through what is in a directory of mine.
 func (b *branch) living(dir NodeID) {
-	for _, e := range b.in(dir) {
+	for e := range b.mine.entries(dir) {
 		if b.ended {
 			return
 		}
@@ -99,17 +104,6 @@ func (b *branch) living(dir NodeID) {
 	}
 }
 
-// in returns what is in a directory of mine, without contents.
-func (b *branch) in(dir NodeID) (list []Entry) {
-	for k, v := range b.mine.Reader.Scan(nameKey(dir, ""), nil) {
-		var e Entry
-		if decode(k, v, &e); e.Name != "" {
-			list = append(list, e)
-		}
-	}
-	return list
-}
-
 // dir returns a directory of mine as theirs knows it; one that it does not know is made.
 func (b *branch) dir(n NodeID) dirRef {
 	if ref, ok := b.dirs[n]; ok || n == Root {
@@ -125,7 +119,7 @@ func (b *branch) dir(n NodeID) dirRef {
 		return dirRef{} // as near as can be
 	}
 	id := e.Version
-	if NodeOf(id) != n { // made on the way to something else
+	if NodeOf(id) != n || b.theirs.Decided(id) { // made on the way to something else, or purged there
 		id = b.made("directory", n)
 	}
 	up := b.dir(at.Dir)
@@ -159,10 +153,16 @@ func (b *branch) place(n NodeID) []WriteID {
 	m, mat, ok := b.mine.resolve(n)
 	if !ok || !b.mine.lives(m, mat) {
 		b.placed[n] = b.takeAway(m, mat, ok, n, at, te)
-	} else if e, found := b.mine.entryOf(m, mat); found && !b.theirs.Decided(e.Placed) {
+	} else if e, found := b.mine.entryOf(m, mat); found && (!b.theirs.Decided(e.Placed) || b.refusedThere(n, at)) {
 		b.placed[n] = b.move(e, n, at, te)
 	}
 	return b.placed[n]
+}
+
+// refusedThere reports whether theirs has a node as the bytes of a refused write.
+func (b *branch) refusedThere(n NodeID, at node) bool {
+	var r Removed
+	return at.Removed != 0 && b.theirs.get(removedKey(at.Removed, n), &r) && r.Refused != 0
 }
 
 // move brings home another place. Where theirs was moved too, theirs stands.
@@ -181,10 +181,10 @@ func (b *branch) move(e Entry, n NodeID, at node, te Entry) []WriteID {
 }
 
 // placing is the ID of what put an entry of mine where it is. An edit that brought its file
-// back needs its own for the bytes.
+// back needs its own for the bytes, and what theirs refused has used it up.
 func (b *branch) placing(e Entry, n NodeID) WriteID {
 	list, _ := b.fresh(e)
-	if slices.ContainsFunc(list, func(v Version) bool { return v.ID == e.Placed }) {
+	if b.theirs.Decided(e.Placed) || slices.ContainsFunc(list, func(v Version) bool { return v.ID == e.Placed }) {
 		return b.made("place", n)
 	}
 	return e.Placed
@@ -203,7 +203,7 @@ func (b *branch) takeAway(m NodeID, mat node, known bool, n NodeID, at node, te 
 	changed := !b.mine.Decided(te.Placed) || !b.mine.Decided(te.Version)
 	var r Removed
 	if b.mine.get(removedKey(mat.Removed, m), &r) {
-		w.Author, w.Time = r.By, r.Time
+		w.Author, w.Time = r.By, cmp.Or(r.Date, r.Time)
 		if te.IsDir {
 			w.After = b.gone(m)
 		} else if w.After = b.edits(r.Entry, n, te); len(w.After) > 0 {
@@ -219,7 +219,7 @@ func (b *branch) takeAway(m NodeID, mat node, known bool, n NodeID, at node, te 
 // gone brings home what was changed in a directory before it was removed: one after
 // the other, so that the removal comes after all.
 func (b *branch) gone(dir NodeID) (last []WriteID) {
-	for _, e := range b.in(dir) {
+	for e := range b.mine.entries(dir) {
 		n, at, known := b.theirs.resolve(e.Node)
 		var ids []WriteID
 		switch {
@@ -288,7 +288,7 @@ func (b *branch) newFile(e Entry) {
 	dir := b.dir(e.Dir)
 	node, base, after := Root, WriteID{}, slices.Concat(dir.after, b.free(dir.node, e.Name))
 	for i, v := range list {
-		w := version(v, Op{Dir: dir.node, Name: e.Name, Node: node, Base: base})
+		w := b.version(e, v, Op{Dir: dir.node, Name: e.Name, Node: node, Base: base})
 		if w.After = after; i == len(list)-1 {
 			w.Op.Props = e.Props
 		}
@@ -310,7 +310,7 @@ func (b *branch) edits(e Entry, n NodeID, te Entry, after ...WriteID) []WriteID 
 	}
 	var last []WriteID
 	for i, v := range list {
-		w := version(v, Op{Dir: te.Dir, Name: te.Name, Node: n, Base: base})
+		w := b.version(e, v, Op{Dir: te.Dir, Name: te.Name, Node: n, Base: base})
 		if w.After = after; i == len(list)-1 {
 			w.Op.Props = e.Props
 		}
@@ -320,10 +320,15 @@ func (b *branch) edits(e Entry, n NodeID, te Entry, after ...WriteID) []WriteID 
 	return last
 }
 
-// version is the write that makes a version again.
-func version(v Version, op Op) Write {
-	op.Kind, op.Content, op.ModTime = Put, &v.Content, v.ModTime
-	return Write{ID: v.ID, Author: v.Author, Time: v.Time, Op: op}
+// version is the write that makes a version of a file again. The older ones of a record lose
+// against whatever is there, and so become older versions again.
+func (b *branch) version(e Entry, v Version, op Op) Write {
+	op.Kind, op.Content, op.ModTime, op.Record = Put, &v.Content, v.ModTime, e.Record != 0 && b.level >= 2
+	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, Accepted: e.Record, Op: op}
+	if op.Record && v.ID != e.Version {
+		w.Op.Base, w.Accepted = WriteID{}, 1
+	}
+	return w
 }
 
 // asRemoved brings home bytes that were removed or refused: they are kept among the
@@ -336,7 +341,7 @@ func (b *branch) asRemoved(e Entry) {
 	}
 	for _, v := range list {
 		if v.Content.Size > 0 {
-			b.emit(version(v, Op{Dir: dir, Name: e.Name, If: Condition{Match: &v.ID}}))
+			b.emit(b.version(e, v, Op{Dir: dir, Name: e.Name, If: Condition{Match: &v.ID}}))
 		}
 	}
 }

@@ -98,14 +98,16 @@ type Kind uint8
 
 // The kinds.
 const (
-	Put      Kind = 1 // a file's content, new or changed
-	Mkdir    Kind = 2 // a directory
-	Move     Kind = 3 // another name or directory for Node
-	Remove   Kind = 4 // Node and all that is in it, kept for 30 days
-	Restore  Kind = 5 // Node from among the removed, or Version as the newest
-	SetProps Kind = 6 // all dead properties of Node, or of the root
-	SetLock  Kind = 7 // a lock on Node, or its refreshing
-	Unlock   Kind = 8 // the end of a lock
+	Put      Kind = 1  // a file's content, new or changed
+	Mkdir    Kind = 2  // a directory
+	Move     Kind = 3  // another name or directory for Node
+	Remove   Kind = 4  // Node and all that is in it, kept for 30 days
+	Restore  Kind = 5  // Node from among the removed, or Version as the newest
+	SetProps Kind = 6  // the dead properties of Node, or of the root
+	SetLock  Kind = 7  // a lock on Node, or its refreshing
+	Unlock   Kind = 8  // the end of a lock
+	Purge    Kind = 9  // the end of what was removed, for good; from level 2 on
+	Tidy     Kind = 10 // a step of what the space has left to do; from level 2 on
 )
 
 // Condition is judged when the write is applied.
@@ -145,6 +147,19 @@ type Op struct {
 	Lock *Lock `cbor:"13,keyasint,omitempty"`
 	// Overwrite lets Move remove what has the new name.
 	Overwrite bool `cbor:"14,keyasint,omitempty"`
+
+	// What follows is of level 2; Write.For leaves it out where the circle has not come so far.
+
+	// Record makes a Put that of a record: the later change counts, and nothing stands beside.
+	Record bool `cbor:"15,keyasint,omitempty"`
+	// Only names the properties that change; the others stay as they are by then. One that
+	// Props has not is removed. Props has all that the author saw, for level 1.
+	Only []string `cbor:"16,keyasint,omitempty"`
+	// Purge are the rows that a Purge ends.
+	Purge []Mark `cbor:"17,keyasint,omitempty"`
+	// Over is the version that Overwrite is meant for, zero when the author saw none there.
+	// Another one stays, and Node goes beside it. nil: whatever is there.
+	Over *WriteID `cbor:"18,keyasint,omitempty"`
 }
 
 // Write is one Op with who, when and after what.
@@ -162,6 +177,16 @@ type Write struct {
 	// outcomes known at the box: they may be forgotten. At most ID.Seq.
 	Floor uint64 `cbor:"6,keyasint,omitempty"`
 	Op    Op     `cbor:"7,keyasint"`
+
+	// Level is zero, or Level: then the space follows those rules from this write on. Only
+	// such a write has what follows.
+	Level uint64 `cbor:"8,keyasint,omitempty"`
+	// Promised says that its author may have been answered with yes before it was decided.
+	Promised bool `cbor:"9,keyasint,omitempty"`
+	// Accepted is the catalog's time (Clock) as the box reckoned it that accepted the write,
+	// Now as the leader did that put it into the log. Zero: not known.
+	Accepted int64 `cbor:"10,keyasint,omitempty"`
+	Now      int64 `cbor:"11,keyasint,omitempty"`
 }
 
 // Status is what became of a write. The numbers are stored: never reused.
@@ -227,6 +252,10 @@ type Entry struct {
 	Props   map[string][]byte `cbor:"13,keyasint,omitempty"`
 	// Older counts the versions that were ever replaced; it numbers the next.
 	Older uint32 `cbor:"14,keyasint,omitempty"`
+	// Digest is that of a directory, from level 2 on. It is told, and never stored here.
+	Digest Digest `cbor:"15,keyasint,omitzero"`
+	// Record is the catalog's time at which a record was changed last; zero for other files.
+	Record int64 `cbor:"16,keyasint,omitempty"`
 }
 
 // Version is one version of a file.
@@ -236,7 +265,7 @@ type Version struct {
 	ModTime int64            `cbor:"3,keyasint,omitempty"`
 	Author  ident.AccountID  `cbor:"4,keyasint,omitempty"`
 	Time    int64            `cbor:"5,keyasint,omitempty"` // when it was accepted
-	Until   int64            `cbor:"6,keyasint,omitempty"` // kept until; 0 for the newest
+	Until   int64            `cbor:"6,keyasint,omitempty"` // kept until, in the catalog's time; 0 for the newest
 }
 
 // Removed is a file or directory that can be restored.
@@ -245,12 +274,14 @@ type Removed struct {
 	Entry Entry `cbor:"1,keyasint"`
 	// Path is where it was, if that directory is still known.
 	Path string          `cbor:"2,keyasint,omitempty"`
-	Time int64           `cbor:"3,keyasint"` // of the removal, in the time of the catalog
+	Time int64           `cbor:"3,keyasint"` // of the removal: stored in the catalog's time, told as a date
 	By   ident.AccountID `cbor:"4,keyasint,omitempty"`
 	// Refused is why bytes were never a file: the status of their Put. Else 0.
 	Refused Status `cbor:"5,keyasint,omitempty"`
 	// Cursor continues a list behind this row.
 	Cursor string `cbor:"6,keyasint,omitempty"`
+	// Date is stored from level 2 on, and told as Time.
+	Date int64 `cbor:"7,keyasint,omitempty"`
 }
 
 // Lock keeps other accounts from changing a node, and what is in it unless
@@ -261,7 +292,7 @@ type Lock struct {
 	Depth0 bool            `cbor:"3,keyasint,omitempty"`
 	Owner  string          `cbor:"4,keyasint,omitempty"` // the client's own words
 	Author ident.AccountID `cbor:"5,keyasint,omitempty"`
-	// Expires is in the time of the catalog: the highest Write.Time applied.
+	// Expires is a date by the clock of whoever writes or asks; stored, it is in the catalog's time.
 	Expires int64 `cbor:"6,keyasint,omitempty"`
 	// Path is filled in by View.Locks: where the node now is.
 	Path string `cbor:"7,keyasint,omitempty"`

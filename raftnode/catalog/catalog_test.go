@@ -25,6 +25,8 @@ type space struct {
 	state *kv.Layer
 	index uint64
 	now   int64
+	level uint64 // of the writes; zero is the first
+	wrong int64  // by how much the clocks on the walls are
 	seq   map[ident.AccountID]uint64
 }
 
@@ -39,15 +41,20 @@ const (
 
 func (s *space) view() View { return View{s.state} }
 
+func (s *space) locks() []Lock { return s.view().Locks(Clock{s.now, s.now}) }
+
 // write makes a write without applying it.
 func (s *space) write(by ident.AccountID, op Op) Write {
 	s.seq[by]++
 	where := map[ident.AccountID]string{ann: "Oak Street", bob: "Mill Lane"}[by]
-	return Write{ID: WriteID{ident.BoxID("box-" + by), 7, s.seq[by]}, Author: by, Time: s.now, Where: where, Op: op}
+	return Write{ID: WriteID{ident.BoxID("box-" + by), 7, s.seq[by]}, Author: by, Time: s.now + s.wrong, Accepted: s.now, Where: where, Op: op}.For(s.level)
 }
 
 func (s *space) apply(w Write) Outcome {
 	s.t.Helper()
+	if w.Level > 0 {
+		w.Now = s.now
+	}
 	if _, err := EncodeWrite(w); err != nil {
 		s.t.Fatal(err)
 	}
@@ -133,7 +140,7 @@ func (s *space) propsOp(path, value string) Op {
 func (s *space) lockOp(path, token string, deep bool) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, Expires: s.now + day/24}}
+	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, Expires: s.now + s.wrong + hour}}
 }
 
 func (s *space) put(path, bytes string) Outcome {

@@ -1,5 +1,7 @@
 package catalog
 
+import "strings"
+
 // MaxLocks is how many locks a space has at most, expired ones included until purged.
 const MaxLocks = 1000
 
@@ -71,12 +73,53 @@ func (t *txn) setLock() Outcome {
 		return t.refuse(TooMany)
 	}
 	t.dropLock(e.Node) // an expired one, or the one to refresh
-	key := lockKey(e.Node)
+	if !t.old() {      // its author's clock tells for how long, not until when
+		l.Expires = t.accepted() + min(max(l.Expires-t.w.Time, 0), day)
+	}
+	t.putLock(l)
+	return t.at(Done, e)
+}
+
+// putLock stores a lock on a node that has none.
+func (t *txn) putLock(l Lock) {
+	key := lockKey(l.Node)
 	t.tx.Put(key, encode(l))
-	t.tx.Put(tokenKey(l.Token), e.Node[:])
+	t.tx.Put(tokenKey(l.Token), l.Node[:])
 	t.meta.Locks++
 	t.expire(l.Expires, key)
-	return t.at(Done, e)
+}
+
+// liftLocks ends the locks on a node and below it, before it leaves its place, and returns them
+// with their paths: a lock belongs to its place (RFC 4918 §7.6). At level 1 they go along.
+func (t *txn) liftLocks(n NodeID) (lifted []Lock) {
+	if t.old() || t.meta.Locks == 0 {
+		return nil
+	}
+	for _, l := range t.allLocks() {
+		if t.inside(l.Node, n) {
+			t.dropLock(l.Node)
+			l.Path, _ = t.Path(l.Node)
+			lifted = append(lifted, l)
+		}
+	}
+	return lifted
+}
+
+// layLocks gives lifted locks to what stands at their places now.
+func (t *txn) layLocks(lifted []Lock) {
+	for _, l := range lifted {
+		e, ok := Entry{}, l.Expires > t.meta.Time
+		for name := range strings.SplitSeq(strings.TrimPrefix(l.Path, "/"), "/") {
+			if ok {
+				e, ok = t.Lookup(e.Node, name)
+			}
+		}
+		if ok {
+			l.Node, l.Path = e.Node, ""
+			t.dropLock(l.Node)
+			t.putLock(l)
+		}
+	}
 }
 
 // unlock ends the lock that has the token.
@@ -108,4 +151,32 @@ func (t *txn) dropLock(n NodeID) {
 	t.tx.Delete(lockKey(n))
 	t.tx.Delete(tokenKey(l.Token))
 	t.meta.Locks--
+}
+
+// allLocks returns the locks that are stored, those that have ended too.
+func (v View) allLocks() (list []Lock) {
+	for k, b := range v.Reader.Scan([]byte{tableLocks}, nil) {
+		var l Lock
+		decode(k, b, &l)
+		list = append(list, l)
+	}
+	return list
+}
+
+// Locks returns the locks in force on nodes that are there, for somebody who has that time
+// and date. Level 1 knows the time of its last write alone.
+func (v View) Locks(now Clock) (list []Lock) {
+	if last := v.Clock(); v.Level() < 2 {
+		now = last
+	} else {
+		now.Time = max(now.Time, last.Time)
+	}
+	for _, l := range v.allLocks() {
+		if at, ok := v.node(l.Node); ok && l.Expires > now.Time && v.lives(l.Node, at) {
+			l.Path, _ = v.Path(l.Node)
+			l.Expires += now.Date - now.Time
+			list = append(list, l)
+		}
+	}
+	return list
 }

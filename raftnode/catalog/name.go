@@ -8,37 +8,6 @@ import (
 	"unicode/utf8"
 )
 
-// fold returns the form of a name that is equal for names which differ in case
-// only: in one directory only one of them can stand, so that a space fits every
-// file system. A test guards the table: if a new Unicode version changes it, boxes
-// with the old one would disagree.
-func fold(name string) string {
-	for i := range len(name) {
-		if c := name[i]; c >= utf8.RuneSelf || 'A' <= c && c <= 'Z' {
-			return strings.Map(foldRune, name)
-		}
-	}
-	return name
-}
-
-func foldRune(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }
-
-// SameName reports whether a directory can hold only one of two names.
-func SameName(a, b string) bool { return fold(a) == fold(b) }
-
-// Before returns a string behind which View.List begins with what has the name, or
-// one that counts as the same, if anything has.
-func Before(name string) string {
-	last, size := utf8.DecodeLastRuneInString(name)
-	stem := name[:len(name)-size]
-	for r := foldRune(last) - 1; r >= ' '; r-- {
-		if utf8.ValidRune(r) && foldRune(r) == r {
-			return stem + string(r) + string(unicode.MaxRune)
-		}
-	}
-	return stem
-}
-
 // besideName returns the name under which a write's content stands beside another
 // that has its name: "name (kept at Oak Street, 12 Nov).ext". try counts from 1.
 func besideName(name, where string, at int64, try int) string {

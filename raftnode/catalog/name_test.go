@@ -11,11 +11,11 @@ import (
 
 func TestFold(t *testing.T) {
 	for a, b := range map[string]string{"README": "readme", "ÄÖ": "äö", "Σας": "σασ", "K": "k", "ǅ": "ǆ", "plain": "plain", "1 (2)": "1 (2)"} {
-		if fold(a) != fold(b) {
-			t.Errorf("%q folds to %q, %q to %q", a, fold(a), b, fold(b))
+		if oldFold(a) != oldFold(b) {
+			t.Errorf("%q folds to %q, %q to %q", a, oldFold(a), b, oldFold(b))
 		}
 	}
-	if fold("a") == fold("ä") || fold("ß") == fold("ss") {
+	if oldFold("a") == oldFold("ä") || oldFold("ß") == oldFold("ss") {
 		t.Error("different letters fold to one")
 	}
 }
@@ -40,13 +40,13 @@ func TestFoldTableIsFixed(t *testing.T) {
 func TestBefore(t *testing.T) {
 	check := func(name string) {
 		t.Helper()
-		from := fold(Before(name))
-		if key := fold(name); from >= key {
+		from := oldFold(Before(name))
+		if key := oldFold(name); from >= key {
 			t.Fatalf("%q: begins at %q, behind it", name, from)
 		}
 		// A name that is less by its last letter stands before the beginning.
 		for _, other := range []string{"a", "A", "readme", "Readmd", "i", "ı", "z"} {
-			if key, other := fold(name), fold(other); other > from && other < key {
+			if key, other := oldFold(name), oldFold(other); other > from && other < key {
 				t.Errorf("%q: %q is between", name, other)
 			}
 		}
@@ -60,7 +60,7 @@ func TestBefore(t *testing.T) {
 		check(name)
 	}
 	for a, b := range map[string]string{"README": "readme", "ılık": "ILIK", "É": "é"} {
-		if !SameName(a, b) {
+		if !SameOldName(a, b) {
 			t.Errorf("%q and %q can stand together", a, b)
 		}
 	}

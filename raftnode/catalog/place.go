@@ -100,11 +100,26 @@ func (t *txn) attach(e Entry) {
 }
 
 // rewrite writes an entry that stays where it is.
-func (t *txn) rewrite(e Entry) { t.tx.Put(nameKey(e.Dir, fold(e.Name)), encode(e)) }
+func (t *txn) rewrite(e Entry) {
+	b := encode(e)
+	t.tx.Put(t.keyOf(e.Dir, e.Name), b)
+	t.touch(e.Dir, b)
+	if e.IsDir {
+		below := t.digest(e.Node)
+		t.touch(e.Dir, below[:])
+	}
+}
+
+// detach takes a name out of a directory.
+func (t *txn) detach(dir NodeID, name string) {
+	key := t.keyOf(dir, name)
+	t.tx.Delete(key)
+	t.touch(dir, key)
+}
 
 // takeAway removes an entry, and with it what is in it. It stays restorable.
 func (t *txn) takeAway(e Entry) {
-	t.tx.Delete(nameKey(e.Dir, fold(e.Name)))
+	t.detach(e.Dir, e.Name)
 	t.count(e, -1)
 	t.meta.Stats.Kept += e.Size
 	t.dropLock(e.Node)
@@ -113,6 +128,9 @@ func (t *txn) takeAway(e Entry) {
 
 func (t *txn) putRemoved(r Removed) {
 	r.Time, r.By = t.meta.Time, t.w.Author
+	if !t.old() {
+		r.Date = t.when
+	}
 	e := r.Entry
 	t.tx.Put(nodeKey(e.Node), encode(node{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir, Removed: r.Time}))
 	key := removedKey(r.Time, e.Node)
@@ -128,7 +146,7 @@ func (t *txn) bringBack(e Entry, at node, s spot, name string) (Entry, bool) {
 		t.count(e, +1)
 		t.meta.Stats.Kept -= e.Size
 	} else {
-		t.tx.Delete(nameKey(at.Dir, fold(at.Name)))
+		t.detach(at.Dir, at.Name)
 	}
 	e.Dir = t.make(s)
 	e.Name, _ = t.free(e.Dir, name, nil)
@@ -183,14 +201,17 @@ func (t *txn) land(e Entry) {
 
 // useInstead remembers that the node which this write would have made is e.
 func (t *txn) useInstead(e Entry) {
-	made := NodeOf(t.w.ID)
-	if made == e.Node {
-		return
+	if NodeOf(t.w.ID) != e.Node {
+		t.alias(e.Node)
+		t.land(e)
 	}
-	key := aliasKey(made)
-	t.tx.Put(key, e.Node[:])
+}
+
+// alias has whoever means the node that this write would have made find n.
+func (t *txn) alias(n NodeID) {
+	key := aliasKey(NodeOf(t.w.ID))
+	t.tx.Put(key, n[:])
 	t.expire(t.meta.Time+Keep, key)
-	t.land(e)
 }
 
 // meant returns the node that the op means: Node, or what has the name when there

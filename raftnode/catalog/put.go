@@ -20,6 +20,10 @@ func (t *txn) put() Outcome {
 		return t.refuse(Precondition)
 	case there && t.locked(e.Node):
 		return t.refuse(Locked)
+	case t.op.Record && there:
+		return t.putRecord(e)
+	case t.op.Record:
+		return t.putNew() // it was removed, and another one may have its name by now
 	case e.Version != t.base && !same:
 		return t.putBeside(e, at)
 	}
@@ -30,7 +34,7 @@ func (t *txn) put() Outcome {
 			status = Beside
 		}
 	}
-	e = t.edit(e, *t.op.Content, t.op.ModTime, t.op.Props)
+	e = t.edit(e, *t.op.Content, t.op.ModTime)
 	if n, _, _ := t.resolve(t.op.Node); n != e.Node {
 		status = Beside
 	}
@@ -55,6 +59,9 @@ func (t *txn) putNew() Outcome {
 	}
 	if _, taken := t.entryAt(s.dir, t.op.Name); taken && t.op.If.Absent && len(s.missing) == 0 {
 		return t.refuse(Precondition)
+	}
+	if e, ok := t.recordAt(s); ok {
+		return t.putRecord(e)
 	}
 	return t.place(s, t.op.Name)
 }
@@ -91,13 +98,16 @@ func (t *txn) place(s spot, name string) Outcome {
 
 // edit gives a file that is there a content and keeps the one it had. The same
 // bytes again are no new version.
-func (t *txn) edit(e Entry, c manifest.Content, modTime int64, props map[string][]byte) Entry {
+func (t *txn) edit(e Entry, c manifest.Content, modTime int64) Entry {
 	old := t.content(e)
 	e.ModTime = modTime
-	if len(props) > 0 {
-		e.Props = props
+	if t.op.Kind == Put && len(t.op.Props)+len(t.op.Only) > 0 {
+		e.Props, _ = t.props(e.Props) // the bytes matter more than properties that do not fit
 	}
 	if !old.Equal(c) {
+		if !t.op.Record {
+			e.Record = 0
+		}
 		t.archive(&e, old)
 		t.putContent(e.Node, c)
 		t.meta.Stats.Bytes += c.Size - e.Size
@@ -151,7 +161,7 @@ func (t *txn) restore() Outcome {
 		}
 	}
 	if !t.op.Version.IsZero() {
-		e = t.edit(e, version.Content, version.ModTime, nil)
+		e = t.edit(e, version.Content, version.ModTime)
 	}
 	return t.at(status, e)
 }

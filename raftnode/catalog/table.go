@@ -23,17 +23,25 @@ const (
 	tableAlias    = 0x1a // node that a write would have made → node used instead
 	tableLocks    = 0x1b // node → Lock
 	tableTokens   = 0x1c // token → node
-	tableDoomed   = 0x1d // removed directory whose time is over → nothing
+	tableDoomed   = 0x1d // node whose entries or versions are being purged → nothing
+	tableDigests  = 0x1e // directory → Digest
 )
 
 // meta counts what the tables hold.
 type meta struct {
-	Time  int64 `cbor:"1,keyasint,omitempty"` // the highest Write.Time applied
+	Time  int64 `cbor:"1,keyasint,omitempty"` // Clock.Time
 	Stats Stats `cbor:"2,keyasint,omitzero"`
 	Locks int64 `cbor:"3,keyasint,omitempty"` // rows of tableLocks, expired ones too
 	// Next is when something expires at the earliest; 0: nothing will.
 	Next   int64 `cbor:"4,keyasint,omitempty"`
 	Doomed int64 `cbor:"5,keyasint,omitempty"` // rows of tableDoomed
+
+	// All that follows is zero at level 1.
+	Level     uint64 `cbor:"6,keyasint,omitempty"`
+	Date      int64  `cbor:"7,keyasint,omitempty"`  // Clock.Date
+	Seed      Digest `cbor:"8,keyasint,omitzero"`   // of the digests that have no row
+	Convert   []byte `cbor:"9,keyasint,omitempty"`  // the key of tableNames at which the conversion goes on; nil: it is done
+	Converted int64  `cbor:"10,keyasint,omitempty"` // Rules.Converted
 }
 
 // node says where a node is.
@@ -51,6 +59,7 @@ func nodeKey(n NodeID) []byte      { return idKey(tableNodes, n, 0) }
 func contentKey(n NodeID) []byte   { return idKey(tableContents, n, 0) }
 func aliasKey(n NodeID) []byte     { return idKey(tableAlias, n, 0) }
 func lockKey(n NodeID) []byte      { return idKey(tableLocks, n, 0) }
+func digestKey(n NodeID) []byte    { return idKey(tableDigests, n, 0) }
 func doomedKey(n NodeID) []byte    { return idKey(tableDoomed, n, 0) }
 func versionsKey(n NodeID) []byte  { return idKey(tableVersions, n, 4) }
 func tokenKey(token string) []byte { return append([]byte{tableTokens}, token...) }

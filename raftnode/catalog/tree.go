@@ -14,9 +14,14 @@ func (t *txn) mkdir() Outcome {
 	if _, taken := t.entryAt(s.dir, t.op.Name); taken && t.op.If.Absent && len(s.missing) == 0 {
 		return t.refuse(Precondition)
 	}
+	return t.placeDir(s)
+}
+
+// placeDir makes the directory in a place, under its name or one beside it.
+func (t *txn) placeDir(s spot) Outcome {
 	dir := t.make(s)
 	name, same := t.free(dir, t.op.Name, func(e Entry) bool { return e.IsDir })
-	status = Done
+	status := Done
 	if name != t.op.Name || s.moved {
 		status = Beside
 	}
@@ -52,24 +57,37 @@ func (t *txn) move() Outcome {
 	if status := t.mayMove(e, s, target, taken); status != 0 {
 		return t.refuse(status)
 	}
-	name := t.op.ToName
-	if taken && t.op.Overwrite && target.Name == name {
+	name, locks := t.op.ToName, t.liftLocks(e.Node)
+	if taken && t.replaces(target) {
+		locks = append(locks, t.liftLocks(target.Node)...)
 		t.takeAway(target)
 	} else if taken {
 		name, _ = t.free(s.dir, name, nil)
 	}
-	t.tx.Delete(nameKey(e.Dir, fold(e.Name)))
+	t.detach(e.Dir, e.Name)
+	name, _ = t.free(s.dir, name, nil) // while names are converted, a second one may count as the same
 	e.Dir, e.Name, e.Placed = s.dir, name, t.w.ID
 	t.attach(e)
+	t.layLocks(locks)
 	if name != t.op.ToName {
 		return t.at(Beside, e)
 	}
 	return t.at(Done, e)
 }
 
+// replaces reports whether a move removes what has the new name: not what its author never saw.
+func (t *txn) replaces(target Entry) bool {
+	saw := landing{Version: target.Version}
+	if t.op.Over != nil && *t.op.Over != target.Version {
+		saw.Version = *t.op.Over
+		t.get(writeKey(tableLanded, *t.op.Over), &saw) // the same bytes may be another version
+	}
+	return t.op.Overwrite && target.Name == t.op.ToName && saw.Version == target.Version
+}
+
 // mayMove judges a move of e to a place where target may stand; 0 allows it.
 func (t *txn) mayMove(e Entry, s spot, target Entry, taken bool) Status {
-	replaces := taken && t.op.Overwrite && target.Name == t.op.ToName
+	replaces := taken && t.replaces(target)
 	switch {
 	case !t.op.Base.IsZero() && e.Placed != t.op.Base, !t.matches(e), taken && t.op.If.Absent:
 		return Precondition // somebody else moved it first, and knows where it is
@@ -103,23 +121,7 @@ func (t *txn) remove() Outcome {
 	case t.locked(e.Dir), t.lockedBelow(e):
 		return t.refuse(Locked)
 	}
+	t.liftLocks(e.Node)
 	t.takeAway(e)
-	return t.at(Done, e)
-}
-
-// setProps replaces the dead properties of a node. They are not content: of two
-// that come together the later stays.
-func (t *txn) setProps() Outcome {
-	e, at, ok := t.meant()
-	switch {
-	case !ok || !t.lives(e.Node, at):
-		return t.refuse(NotFound)
-	case !t.matches(e):
-		return t.refuse(Precondition)
-	case t.locked(e.Node):
-		return t.refuse(Locked)
-	}
-	e.Props = t.op.Props
-	t.rewrite(e)
 	return t.at(Done, e)
 }

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"encoding/hex"
 	"iter"
 	"strings"
 
@@ -52,7 +51,7 @@ func (v View) resolve(n NodeID) (NodeID, node, bool) {
 
 // entryAt returns what has the name, or one that looks alike, in a directory.
 func (v View) entryAt(dir NodeID, name string) (e Entry, ok bool) {
-	ok = v.get(nameKey(dir, fold(name)), &e)
+	ok = v.get(v.keyOf(dir, name), &e)
 	return e, ok
 }
 
@@ -77,11 +76,27 @@ func (v View) content(e Entry) manifest.Content {
 	return c
 }
 
+// whole returns an entry with its content or its digest.
 func (v View) whole(e Entry) Entry {
-	if !e.IsDir {
-		e.Content = v.content(e)
-	}
+	e = v.listed(e)
+	e.Content = v.content(e)
 	return e
+}
+
+// listed returns an entry as lists have it.
+func (v View) listed(e Entry) Entry {
+	if e.IsDir {
+		e.Digest = v.digest(e.Node)
+	}
+	e.Content.Size = e.Size
+	return e
+}
+
+// Named returns, as a list has it, what is in the way of a name in a directory: it has that
+// name, or one that counts as the same.
+func (v View) Named(dir NodeID, name string) (Entry, bool) {
+	e, ok := v.entryAt(dir, name)
+	return v.listed(e), ok && name != ""
 }
 
 // Lookup returns what has exactly this name in a directory.
@@ -99,7 +114,7 @@ func (v View) Stat(path string) (Entry, error) {
 	e, _ := v.entryOf(Root, node{IsDir: true})
 	path = strings.Trim(path, "/")
 	if path == "" {
-		return e, nil
+		return v.whole(e), nil
 	}
 	for name := range strings.SplitSeq(path, "/") {
 		if err := CheckName(name); err != nil {
@@ -169,24 +184,46 @@ func (v View) Path(n NodeID) (string, bool) {
 // names, beginning behind the name after ("" for the first). Their Content has a
 // Size only: a list of many small files would carry all their bytes.
 func (v View) List(dir NodeID, after string, limit int) []Entry {
-	dir, _, ok := v.resolve(dir)
-	if !ok {
-		return nil
+	dir, _, _ = v.resolve(dir)
+	from := append(v.keyOf(dir, after), 0) // a zero byte is in no name
+	return v.list(v.Reader.Scan(nameKey(dir, ""), from), limit)
+}
+
+// ListBack is List from the other end, beginning in front of the name before ("" for the last).
+func (v View) ListBack(dir NodeID, before string, limit int) []Entry {
+	dir, _, _ = v.resolve(dir)
+	var below []byte
+	if before != "" {
+		below = v.keyOf(dir, before)
 	}
-	var list []Entry
-	prefix := nameKey(dir, "")
-	// The root's own entry has the empty name; a zero byte is in no name.
-	from := append(nameKey(dir, fold(after)), 0)
-	for k, b := range v.Reader.Scan(prefix, from) {
+	return v.list(v.Reader.Back(nameKey(dir, ""), below), limit)
+}
+
+func (v View) list(rows iter.Seq2[[]byte, []byte], limit int) (list []Entry) {
+	for e := range entriesOf(rows) {
 		if len(list) >= limit {
 			break
 		}
-		var e Entry
-		decode(k, b, &e)
-		e.Content.Size = e.Size
-		list = append(list, e)
+		list = append(list, v.listed(e))
 	}
 	return list
+}
+
+// entries goes through what is in a directory, as it is stored.
+func (v View) entries(dir NodeID) iter.Seq[Entry] {
+	return entriesOf(v.Reader.Scan(nameKey(dir, ""), nil))
+}
+
+// entriesOf reads rows of tableNames, but for the root's own, which has the empty name.
+func entriesOf(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for k, b := range rows {
+			var e Entry
+			if decode(k, b, &e); e.Name != "" && !yield(e) {
+				return
+			}
+		}
+	}
 }
 
 // Versions returns the versions of a file, the newest first, at most MaxVersions.
@@ -213,46 +250,6 @@ func (v View) Versions(n NodeID) []Version {
 	return list
 }
 
-// Removed returns at most limit files and directories that can be restored, the
-// latest first, beginning behind the row that has the cursor from ("" for the first).
-func (v View) Removed(from string, limit int) []Removed {
-	prefix := []byte{tableRemoved}
-	start := prefix
-	if b, err := hex.DecodeString(from); err == nil && from != "" {
-		start = append(append(prefix[:1:1], b...), 0)
-	}
-	var list []Removed
-	for k, b := range v.Reader.Scan(prefix, start) {
-		if len(list) >= limit {
-			break
-		}
-		var r Removed
-		decode(k, b, &r)
-		r.Entry.Content.Size = r.Entry.Size
-		r.Cursor = hex.EncodeToString(k[1:])
-		r.Path, _ = v.Path(r.Entry.Node)
-		list = append(list, r)
-	}
-	return list
-}
-
-// Locks returns the locks in force on nodes that are there.
-func (v View) Locks() []Lock {
-	var list []Lock
-	now := v.Time()
-	for k, b := range v.Reader.Scan([]byte{tableLocks}, nil) {
-		var l Lock
-		if decode(k, b, &l); l.Expires <= now {
-			continue
-		}
-		if at, ok := v.node(l.Node); ok && v.lives(l.Node, at) {
-			l.Path, _ = v.Path(l.Node)
-			list = append(list, l)
-		}
-	}
-	return list
-}
-
 // Search returns at most limit files and directories whose names have all words of
 // text, as alphabet.Look finds them, in no particular order. It reads all names.
 func (v View) Search(text string, limit int) []Found {
@@ -274,9 +271,8 @@ func (v View) Search(text string, limit int) []Found {
 		if !ok || !v.lives(e.Node, at) {
 			continue // inside a removed directory
 		}
-		e.Content.Size = e.Size
 		path, _ := v.Path(e.Node)
-		list = append(list, Found{path, e})
+		list = append(list, Found{path, v.listed(e)})
 	}
 	return list
 }
@@ -320,9 +316,6 @@ func (v View) Contents() iter.Seq[manifest.Content] {
 
 // Stats counts what the space holds.
 func (v View) Stats() Stats { return v.meta().Stats }
-
-// Time returns the time of the catalog: the highest Write.Time applied.
-func (v View) Time() int64 { return v.meta().Time }
 
 func (v View) meta() (m meta) {
 	v.get(metaKey(), &m)

@@ -23,8 +23,12 @@ const (
 	MaxProps = 64 << 10
 	MaxOwner = 1 << 10
 	MaxToken = 256
-	maxWhere = 64
-	maxID    = 64
+	// MaxPurge is how many rows of the removed one Purge names.
+	MaxPurge = 256
+	// maxPropNames is how many properties a node has at most: package wire reads no longer map.
+	maxPropNames = 1 << 12
+	maxWhere     = 64
+	maxID        = 64
 )
 
 // EncodeWrite checks w against all limits and encodes it; ErrInvalid or ErrBadName.
@@ -92,7 +96,9 @@ func (w *Write) check() error {
 	switch {
 	case len(w.Author) > maxID || len(w.Where) > maxWhere || !utf8.ValidString(w.Where):
 		return fmt.Errorf("%w: author or house", ErrInvalid)
-	case w.Time < 0 || w.Floor > w.ID.Seq || len(w.After) > MaxAfter:
+	case w.Level != Level && !w.ofLevel1():
+		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalid, max(w.Level, 1))
+	case w.Time < 0 || w.Accepted < 0 || w.Now < 0 || w.Floor > w.ID.Seq || len(w.After) > MaxAfter:
 		return fmt.Errorf("%w: time, floor or predecessors", ErrInvalid)
 	}
 	if err := w.ID.check(); err != nil {
@@ -107,7 +113,14 @@ func (w *Write) check() error {
 }
 
 func (o *Op) check() error {
-	for _, id := range []WriteID{o.Base, o.Version} {
+	ids := []WriteID{o.Base, o.Version}
+	if o.Over != nil {
+		ids = append(ids, *o.Over)
+	}
+	for _, m := range o.Purge {
+		ids = append(ids, m.Placed)
+	}
+	for _, id := range ids {
 		if err := id.checkOptional(); err != nil {
 			return err
 		}
@@ -127,12 +140,8 @@ func (o *Op) check() error {
 }
 
 func (o *Op) checkProps() error {
-	n := 0
-	for name, value := range o.Props {
-		n += len(name) + len(value)
-	}
-	if n > MaxProps || o.ModTime < 0 {
-		return fmt.Errorf("%w: properties of %d bytes, time %d", ErrInvalid, n, o.ModTime)
+	if !PropsFit(o.Props) || len(o.Only) > 2*maxPropNames || o.ModTime < 0 {
+		return fmt.Errorf("%w: %d properties, time %d", ErrInvalid, len(o.Props), o.ModTime)
 	}
 	return nil
 }
@@ -166,14 +175,25 @@ func (o *Op) checkKind() error {
 		bad = l == nil || l.Token == "" || len(l.Token) > MaxToken || len(l.Owner) > MaxOwner || l.Expires < 0 || len(l.Author) > maxID || l.Path != ""
 	case Restore:
 		bad = o.Node == Root
-	case Mkdir, Move, Remove, SetProps:
+	case Purge:
+		bad = len(o.Purge) == 0 || len(o.Purge) > MaxPurge
+	case Mkdir, Move, Remove, SetProps, Tidy:
 	default:
 		return fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalid, o.Kind)
 	}
-	if bad || o.Kind != Put && o.Content != nil || o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil {
+	if bad || o.hasOthers() {
 		return fmt.Errorf("%w: kind %d", ErrInvalid, o.Kind)
 	}
 	return nil
+}
+
+// hasOthers reports whether the op has a field of another kind.
+func (o *Op) hasOthers() bool {
+	return o.Kind != Put && (o.Content != nil || o.Record) ||
+		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
+		o.Kind != Put && o.Kind != SetProps && len(o.Only) > 0 ||
+		o.Kind != Purge && len(o.Purge) > 0 ||
+		o.Kind != Move && o.Over != nil
 }
 
 // Shares reports whether a later op builds on this one, which the write id does:
@@ -181,8 +201,13 @@ func (o *Op) checkKind() error {
 // Such writes must be decided in their order.
 func (o *Op) Shares(id WriteID, later Op) bool {
 	made := NodeOf(id)
-	if later.Base == id || later.Version == id {
+	if later.Base == id || later.Version == id || later.Over != nil && *later.Over == id {
 		return true
+	}
+	// A purge goes after what may have put its rows among the removed, or takes something out of them.
+	if later.Kind == Purge {
+		return slices.ContainsFunc(later.Purge, func(m Mark) bool { return m.Node == made || m.Node == o.Node }) ||
+			o.Kind == Restore || o.Kind == Move
 	}
 	for _, n := range [...]NodeID{later.Node, later.Dir, later.ToDir} {
 		if n != Root && (n == made || n == o.Node) {
@@ -193,10 +218,11 @@ func (o *Op) Shares(id WriteID, later Op) bool {
 	if later.Node != Root && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
 		return true
 	}
-	return slices.ContainsFunc(o.places(), func(p place) bool { return slices.Contains(later.places(), p) })
+	theirs := later.places()
+	return slices.ContainsFunc(o.places(), func(p place) bool { return slices.Contains(theirs, p) })
 }
 
-// place is a name in a directory; names that look alike are one.
+// place is a name in a directory; names that look alike at either level are one.
 type place struct {
 	dir  NodeID
 	fold string
@@ -205,10 +231,10 @@ type place struct {
 func (o *Op) places() []place {
 	var ps []place
 	if o.Name != "" {
-		ps = append(ps, place{o.Dir, fold(o.Name)})
+		ps = append(ps, place{o.Dir, fold(o.Name)}, place{o.Dir, oldFold(o.Name)})
 	}
 	if o.ToName != "" {
-		ps = append(ps, place{o.ToDir, fold(o.ToName)})
+		ps = append(ps, place{o.ToDir, fold(o.ToName)}, place{o.ToDir, oldFold(o.ToName)})
 	}
 	return ps
 }

@@ -25,10 +25,12 @@ const House = "Oak Street"
 // Box is the name of its box.
 const Box ident.BoxID = "12D3KooWtest"
 
-// Store is a space.Store. Set Houses before it is used, or between requests.
+// Store is a space.Store. Set Houses and Level before it is used, or between requests.
 type Store struct {
 	// Houses is in how many houses a write is kept; New sets 1.
 	Houses int
+	// Level is that of the circle; New sets the newest. The first write at it switches the space.
+	Level uint64
 
 	chunks *chunk.Store
 
@@ -56,7 +58,7 @@ func New(t testing.TB) *Store {
 			t.Error(err)
 		}
 	})
-	return &Store{Houses: 1, chunks: chunks, state: kv.NewLayer(kv.Empty{}), change: make(chan struct{})}
+	return &Store{Houses: 1, Level: catalog.Level, chunks: chunks, state: kv.NewLayer(kv.Empty{}), change: make(chan struct{})}
 }
 
 // Now is the store's clock: the wall's, and what Advance added.
@@ -124,6 +126,26 @@ func (s *Store) List(_ context.Context, path, from string, limit int) (entries [
 	return entries, err
 }
 
+// Named implements space.Store.
+func (s *Store) Named(ctx context.Context, dir, name string) (named *catalog.Entry, err error) {
+	in, err := s.Stat(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	s.view(func(v catalog.View) {
+		if e, ok := v.Named(in.Node, name); ok {
+			named = &e
+		}
+	})
+	return named, nil
+}
+
+// Rules implements space.Store.
+func (s *Store) Rules(context.Context) (rules catalog.Rules, err error) {
+	s.view(func(v catalog.View) { rules = v.Rules() })
+	return rules, nil
+}
+
 // Search implements space.Store.
 func (s *Store) Search(_ context.Context, text string, limit int) (found []catalog.Found, more bool, err error) {
 	s.view(func(v catalog.View) { found = v.Search(text, limit) })
@@ -132,7 +154,8 @@ func (s *Store) Search(_ context.Context, text string, limit int) (found []catal
 
 // Locks implements space.Store.
 func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
-	s.view(func(v catalog.View) { locks = v.Locks() })
+	now := s.Now().UnixMilli()
+	s.view(func(v catalog.View) { locks = v.Locks(catalog.Clock{Time: now, Date: now}) })
 	return locks, nil
 }
 
@@ -201,8 +224,8 @@ func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, 
 
 func (s *Store) apply(w catalog.Write) (catalog.Outcome, error) {
 	w.ID = catalog.WriteID{Box: Box, Inc: 1, Seq: s.applied + 1}
-	w.Floor = w.ID.Seq
-	b, err := catalog.EncodeWrite(w)
+	w.Floor, w.Now = w.ID.Seq, w.Time
+	b, err := catalog.EncodeWrite(w.For(s.Level))
 	if err != nil {
 		return catalog.Outcome{}, err
 	}

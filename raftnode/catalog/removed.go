@@ -1,0 +1,75 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/hex"
+	"iter"
+
+	"redhen/raftnode/manifest"
+)
+
+// Mark names one row of the removed. What was restored since, and removed again, has another.
+type Mark struct {
+	Node   NodeID  `cbor:"1,keyasint"`
+	Placed WriteID `cbor:"2,keyasint"`
+}
+
+// Mark returns how a Purge names the row.
+func (r Removed) Mark() Mark { return Mark{r.Entry.Node, r.Entry.Placed} }
+
+// Removed returns at most limit files and directories that can be restored, the
+// latest first, beginning behind the row that has the cursor from ("" for the first).
+func (v View) Removed(from string, limit int) []Removed {
+	prefix := []byte{tableRemoved}
+	start := prefix
+	if b, err := hex.DecodeString(from); err == nil && from != "" {
+		start = append(append(prefix[:1:1], b...), 0)
+	}
+	return v.removed(v.Reader.Scan(prefix, start), limit)
+}
+
+// RemovedFirst returns at most limit files and directories that can be restored, the earliest first.
+func (v View) RemovedFirst(limit int) []Removed {
+	return v.removed(v.Reader.Back([]byte{tableRemoved}, nil), limit)
+}
+
+func (v View) removed(rows iter.Seq2[[]byte, []byte], limit int) (list []Removed) {
+	for k, b := range rows {
+		if len(list) >= limit {
+			break
+		}
+		var r Removed
+		decode(k, b, &r)
+		r.Entry.Content.Size = r.Entry.Size
+		r.Time, r.Date = cmp.Or(r.Date, r.Time), 0
+		r.Cursor = hex.EncodeToString(k[1:])
+		r.Path, _ = v.Path(r.Entry.Node)
+		list = append(list, r)
+	}
+	return list
+}
+
+// Under goes through the contents that end with a file or directory: its own, those of
+// all that is in it, and their older versions.
+func (v View) Under(n NodeID) iter.Seq[manifest.Content] {
+	return func(yield func(manifest.Content) bool) { v.under(n, yield) }
+}
+
+func (v View) under(n NodeID, yield func(manifest.Content) bool) bool {
+	var c manifest.Content
+	if v.get(contentKey(n), &c) && !yield(c) {
+		return false
+	}
+	for k, b := range v.Reader.Scan(versionsKey(n), nil) {
+		var old Version
+		if decode(k, b, &old); !yield(old.Content) {
+			return false
+		}
+	}
+	for e := range v.entries(n) {
+		if !v.under(e.Node, yield) {
+			return false
+		}
+	}
+	return true
+}

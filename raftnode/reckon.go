@@ -1,0 +1,81 @@
+package raftnode
+
+import (
+	"sync"
+	"time"
+
+	"redhen/raftnode/catalog"
+)
+
+// reckoning is what a replica of a space knows of its catalog without reading it: its level,
+// and its time, which goes on here by the time that the box runs, whatever its wall shows.
+type reckoning struct {
+	mu    sync.Mutex // guards what follows
+	level uint64
+	last  catalog.Clock
+	time  int64     // the catalog's at that moment:
+	at    time.Time // zero before the first look
+	due   int64     // of the next Tidy, if one is wanted
+	wants bool
+}
+
+// learn looks at a state that has changed.
+func (k *reckoning) learn(v catalog.View, wall time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.level = v.Level()
+	k.due, k.wants = v.Due()
+	c := v.Clock()
+	if c == k.last && k.level >= 2 {
+		return
+	}
+	var reckoned int64
+	if k.last.Time != 0 {
+		ran := wall.Sub(k.at).Truncate(time.Millisecond) // what is left counts next time
+		reckoned, k.at = k.time+ran.Milliseconds(), k.at.Add(ran)
+	} else {
+		k.at = wall
+	}
+	k.last, k.time = c, c.Now(reckoned, wall.UnixMilli())
+}
+
+// clock returns the catalog's time now, and the date here.
+func (r *replica) clock() catalog.Clock {
+	k, wall := &r.reckoning, r.n.now()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	c := catalog.Clock{Date: wall.UnixMilli()}
+	if !k.at.IsZero() {
+		c.Time = max(k.time+wall.Sub(k.at).Milliseconds(), 0)
+	}
+	return c
+}
+
+// level returns that of the state, or what it was a moment ago.
+func (r *replica) level() uint64 {
+	r.reckoning.mu.Lock()
+	defer r.reckoning.mu.Unlock()
+	return max(r.reckoning.level, 1)
+}
+
+// untidy reports whether the catalog waits for a Tidy.
+func (r *replica) untidy() bool {
+	k, now := &r.reckoning, r.clock().Time
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.level < catalog.Level || k.wants && k.due <= now
+}
+
+// stamp returns an encoded write as this leader puts it into the log: with the catalog's time,
+// and without a floor that was true in another era.
+func (g *group) stamp(body []byte) ([]byte, error) {
+	w, err := catalog.DecodeWrite(body)
+	if err != nil {
+		return nil, err
+	}
+	if !ofEra(w.ID.Inc, g.mem.era) {
+		w.Floor = 0
+	}
+	w.Now = g.rep.clock().Time
+	return catalog.EncodeWrite(w.For(max(w.Level, g.rep.level())))
+}
