@@ -223,6 +223,11 @@ func (c Change) decode() (body, error) {
 		return removal{b, StatusStolen}, err
 	case Takeover:
 		return c.TakeoverBody()
+	case Hand, Rekey, Inherit:
+		b, err := c.KeeperBody()
+		return handing{b, c.Kind}, err
+	case Part:
+		return c.PartBody()
 	}
 	return nil, fmt.Errorf("%w: %s", ErrMalformed, c.Kind)
 }

@@ -352,7 +352,11 @@ func FuzzDecode(f *testing.F) {
 	for _, c := range everyKind(f) {
 		f.Add(Encode(c))
 	}
-	s := circle(f, 3)
+	s, one, heir := circle(f, 3), someone(1), someone(9)
+	f.Add(Encode(NewHand(one.to(s, heir), one.keeper, heir.keeper)))
+	f.Add(Encode(NewRekey(one.to(s, one.withKey(heir.keeper)), one.box, heir.keeper, someone(2).keeper)))
+	f.Add(Encode(NewInherit(one.to(s, heir), heir.keeper)))
+	f.Add(Encode(parting(s, true, []byte{2, 3}, 2, 3)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := Decode(b)
 		if err != nil {

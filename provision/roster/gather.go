@@ -41,7 +41,7 @@ func (s *State) Gather(c Change, copies ...Change) (Change, int, error) {
 			return Change{}, 0, fmt.Errorf("%w: signatures of different changes", ErrMalformed)
 		}
 		for _, sig := range o.Sigs {
-			if r.has(sig.Key) && o.verifies(sig) && len(whole.Sigs) < MaxSignatures {
+			if r.has(sig.Key) && o.verifies(sig) && r.hasRoom(whole.Sigs, sig.Key) {
 				whole.Sigs = addSorted(whole.Sigs, sig)
 			}
 		}
@@ -49,7 +49,7 @@ func (s *State) Gather(c Change, copies ...Change) (Change, int, error) {
 	if len(whole.Sigs) == 0 {
 		return Change{}, 0, fmt.Errorf("%w: none counts", ErrSignature)
 	}
-	return whole, max(0, r.n-len(whole.Sigs)), nil
+	return whole, r.missing(whole.Sigs), nil
 }
 
 func addSorted(sigs []Signature, s Signature) []Signature {

@@ -11,6 +11,10 @@
 // every body names the change that gave its subject the standing it means to
 // end, and applying a body gives its subject a newer one.
 //
+// Level 2 of formats adds three ways to another keeper ([KeeperBody]) and the parting
+// of friends ([PartBody]). A program of level 1 refuses a whole chain that has one of
+// them: whoever hands a chain to such a program ends it before ([Kind.Level]).
+//
 // A valid chain proves that the right people signed, not that the circle
 // agreed: of two valid extensions of one chain, the circle shard's raft log
 // says which one happened.
@@ -29,6 +33,7 @@ const (
 	MaxChangeSize = 4 << 10  // bytes of an encoded change
 	MaxName       = 64       // bytes of a name
 	MaxSignatures = 8        // signatures of a change
+	MaxParting    = 32       // boxes that part in one change
 	MaxSuffix     = 1_000    // changes that Extend takes at once
 	reserved      = MaxBoxes // last changes of a chain: only active boxes' departures may use them
 	maxTime       = 1 << 48  // milliseconds: the year 10889
@@ -68,7 +73,23 @@ const (
 
 	Takeover Kind = 7 // a box goes on without those that are lost, although they were the majority
 	Keep     Kind = 8 // a box that was a gift gets the keeper whom it was made for
+
+	Hand    Kind = 9  // a keeper hands a box on to another
+	Rekey   Kind = 10 // a keeper who lost the key with the password gets another
+	Inherit Kind = 11 // the boxes of a keeper who died go to an heir
+	Part    Kind = 12 // boxes go their own way, as friends
 )
+
+// Level is the newest level of formats that has added kinds.
+const Level = 2
+
+// Level returns the level of formats that a program needs to treat k as this one does.
+func (k Kind) Level() uint64 {
+	if Hand <= k && k <= Part {
+		return 2
+	}
+	return 1
+}
 
 // String returns the word for k, which is part of what is signed.
 func (k Kind) String() string {
@@ -89,6 +110,14 @@ func (k Kind) String() string {
 		return "takeover"
 	case Keep:
 		return "keep"
+	case Hand:
+		return "hand"
+	case Rekey:
+		return "rekey"
+	case Inherit:
+		return "inherit"
+	case Part:
+		return "part"
 	}
 	return fmt.Sprintf("kind %d", uint8(k))
 }
@@ -112,14 +141,19 @@ type Signature struct {
 // Status is a box's standing in the circle. Its numbers never change.
 type Status uint8
 
-// The standings. Only an active box is a member; a retired or gone one may be
+// The standings. Only an active box is a member; a retired, gone or parted one may be
 // admitted again, a stolen one never.
 const (
 	StatusActive  Status = 1
 	StatusRetired Status = 2
 	StatusGone    Status = 3
 	StatusStolen  Status = 4
+	StatusParted  Status = 5
 )
+
+// ShutOut reports whether the box may run on outside the circle with all that it knew, so
+// that the circle's secrets have to be changed.
+func (s Status) ShutOut() bool { return s == StatusStolen || s == StatusParted }
 
 // String returns the word for s.
 func (s Status) String() string {
@@ -132,6 +166,8 @@ func (s Status) String() string {
 		return "gone"
 	case StatusStolen:
 		return "stolen"
+	case StatusParted:
+		return "parted"
 	}
 	return "unknown"
 }

@@ -164,7 +164,7 @@ func TestAnEmptyChainAnswersEverything(t *testing.T) {
 	refused(t, nil, admission(circle(t, 1), someone(2), someone(1)), ErrCircle)
 }
 
-// everyKind is a chain that has every kind of change.
+// everyKind is a chain that has the kinds of change of level 1.
 func everyKind(t testing.TB) []Change {
 	t.Helper()
 	a, b, c := someone(1), someone(2), someone(3)

@@ -10,8 +10,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// rule says whose signatures a change needs: n of these keys, and none of anybody else.
+// rule says whose signatures a change needs: all of each, n of keys, and none of anybody else.
 type rule struct {
+	each      []ed25519.PublicKey // distinct, and none of them among keys
 	keys      []ed25519.PublicKey
 	n         int
 	departure bool // it takes an active box out
@@ -26,8 +27,38 @@ func allOf(boxes ...ident.BoxID) rule {
 	return r
 }
 
-func (r rule) has(key ed25519.PublicKey) bool {
-	return slices.ContainsFunc(r.keys, func(k ed25519.PublicKey) bool { return bytes.Equal(k, key) })
+func (r rule) has(key ed25519.PublicKey) bool { return among(r.each, key) || among(r.keys, key) }
+
+func among(keys []ed25519.PublicKey, key ed25519.PublicKey) bool {
+	return slices.ContainsFunc(keys, func(k ed25519.PublicKey) bool { return bytes.Equal(k, key) })
+}
+
+// signed counts the signatures that are of one of the keys.
+func signed(keys []ed25519.PublicKey, sigs []Signature) (n int) {
+	for _, s := range sigs {
+		if among(keys, s.Key) {
+			n++
+		}
+	}
+	return n
+}
+
+// missing returns how many more must sign.
+func (r rule) missing(sigs []Signature) int {
+	return len(r.each) - signed(r.each, sigs) + max(0, r.n-signed(r.keys, sigs))
+}
+
+// hasRoom reports whether one more may sign: those who must keep their places.
+func (r rule) hasRoom(sigs []Signature, key ed25519.PublicKey) bool {
+	return among(r.each, key) || len(r.each)+signed(r.keys, sigs) < MaxSignatures
+}
+
+// possible says whether any signatures could keep the rule.
+func (r rule) possible() error {
+	if len(r.keys) < r.n || len(r.each)+r.n > MaxSignatures {
+		return fmt.Errorf("%w: too few have a say, or too many must sign", ErrSignature)
+	}
+	return nil
 }
 
 // keptBy verifies all signatures. Check has seen to it that no key signs twice.
@@ -40,8 +71,8 @@ func (r rule) keptBy(c Change) error {
 			return fmt.Errorf("%w: signature does not verify", ErrSignature)
 		}
 	}
-	if len(c.Sigs) < r.n {
-		return fmt.Errorf("%w: %d of %d", ErrSignature, len(c.Sigs), r.n)
+	if n := r.missing(c.Sigs); n > 0 {
+		return fmt.Errorf("%w: %d of %d", ErrSignature, len(c.Sigs), len(c.Sigs)+n)
 	}
 	return nil
 }
@@ -273,20 +304,19 @@ func (b removal) apply(s *State, n uint64) { s.leave(b.Box, b.status, b.Replacem
 // of them, or two when the circle has three keepers or more. Where one keeper
 // keeps all boxes, that keeper.
 func (s *State) removers(box Box) rule {
-	keepers := s.keepers()
-	r := rule{n: 1}
-	if len(keepers) >= 3 {
-		r.n = 2
-	}
-	for account, key := range keepers {
-		if account != box.Keeper {
-			r.keys = append(r.keys, key)
-		}
-	}
+	r := rule{keys: s.keepersBut(box.Keeper), n: s.toRemove()}
 	if len(r.keys) == 0 {
 		r.keys = append(r.keys, box.KeeperKey)
 	}
 	return r
+}
+
+// toRemove is how many keepers it takes to put out the box of another.
+func (s *State) toRemove() int {
+	if len(s.keepers()) >= 3 {
+		return 2
+	}
+	return 1
 }
 
 func (s *State) mayLeave(id ident.BoxID, rev uint64, replacement ident.BoxID) error {

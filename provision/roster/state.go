@@ -39,6 +39,7 @@ type Box struct {
 	Replacement ident.BoxID // the box that took its place, empty: none
 	Rev         uint64      // number of the change that gave it this Status; changes count from 1
 	NameRev     uint64      // number of the change that gave it this Name
+	Handed      uint64      // number of the last Hand, Rekey or Inherit since it was admitted; 0: none
 	Former      []string    // names that it had before, the last one first, at most maxFormer
 }
 

@@ -23,7 +23,7 @@ type TakeoverBody struct {
 	Time   int64          `cbor:"6,keyasint"`
 }
 
-// Lost is a box that a takeover leaves behind as gone.
+// Lost is a box that a takeover leaves behind as gone, or one that parts.
 type Lost struct {
 	Box ident.BoxID `cbor:"1,keyasint"`
 	Rev uint64      `cbor:"2,keyasint"` // Box.Rev
@@ -46,18 +46,22 @@ func (s *State) Era() uint64 {
 }
 
 func (b TakeoverBody) check() error {
-	if len(b.Lost) == 0 || len(b.Lost) > MaxBoxes {
-		return fmt.Errorf("%w: %d lost boxes", ErrMalformed, len(b.Lost))
+	return firstOf(checkLost(b.Lost, MaxBoxes), checkCircle(b.Circle), checkBox(b.Box), checkTime(b.Time))
+}
+
+func checkLost(lost []Lost, limit int) error {
+	if len(lost) == 0 || len(lost) > limit {
+		return fmt.Errorf("%w: %d lost boxes", ErrMalformed, len(lost))
 	}
-	for i, l := range b.Lost {
+	for i, l := range lost {
 		if err := checkBox(l.Box); err != nil {
 			return err
 		}
-		if i > 0 && b.Lost[i-1].Box >= l.Box {
+		if i > 0 && lost[i-1].Box >= l.Box {
 			return fmt.Errorf("%w: lost boxes are not in order", ErrMalformed)
 		}
 	}
-	return firstOf(checkCircle(b.Circle), checkBox(b.Box), checkTime(b.Time))
+	return nil
 }
 
 func (b TakeoverBody) rule(s *State) (rule, error) {
