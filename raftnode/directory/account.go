@@ -100,6 +100,7 @@ func (r *RemoveAccount) apply(t *txn) Code {
 		return Keeps
 	}
 	t.delete(accountNameKey(a.Name))
+	t.delete(nextKeyKey(a.ID))
 	t.meta.Accounts--
 	t.leaveSpaces(a)
 	a.Removed, a.Password, a.SealedKey, a.Devices, a.Passkeys = true, nil, nil, nil, nil

@@ -52,6 +52,9 @@ type Command struct {
 	SetSite     *SetSite     `cbor:"25,keyasint,omitempty"`
 	PutLink     *PutLink     `cbor:"26,keyasint,omitempty"`
 	DropLink    *DropLink    `cbor:"27,keyasint,omitempty"`
+
+	ResetKeeper  *ResetKeeper  `cbor:"35,keyasint,omitempty"`
+	DropPetition *DropPetition `cbor:"36,keyasint,omitempty"`
 }
 
 // Found begins the circle: its first change, first account and that account's
@@ -146,7 +149,7 @@ type Code string
 // The ways in which a command can end. The texts are stored and never change.
 const (
 	Done Code = ""
-	// Waiting: the petition was signed and needs further keepers.
+	// Waiting: the petition was signed and needs further keepers, or time (InheritAfter).
 	Waiting Code = "waiting"
 	// Invalid: a field is outside of its limits.
 	Invalid Code = "invalid"
@@ -168,6 +171,9 @@ const (
 	Full Code = "full"
 	// Keeps: the account still keeps an active box.
 	Keeps Code = "keeps-a-box"
+	// Votes: the circle could decide nothing without the boxes that part. They give their votes
+	// away first (Leaving), or part one by one.
+	Votes Code = "still-votes"
 	// Expired: the invite is too old.
 	Expired Code = "expired"
 	// TooOld: the box to be admitted does not read the circle's level.
@@ -206,6 +212,8 @@ func (c *Command) action() (action, error) {
 	set(c.Admit != nil, c.Admit)
 	set(c.Roster != nil, c.Roster)
 	set(c.Petition != nil, c.Petition)
+	set(c.DropPetition != nil, c.DropPetition)
+	set(c.ResetKeeper != nil, c.ResetKeeper)
 	set(c.PutAccount != nil, c.PutAccount)
 	set(c.RemoveAccount != nil, c.RemoveAccount)
 	set(c.AddDevice != nil, c.AddDevice)

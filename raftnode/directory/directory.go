@@ -81,7 +81,7 @@ func (t *txn) run(act action) Code {
 		return Stranger
 	}
 	if t.cmd.Level() > t.Level() {
-		return TooNew
+		return tooNew(act)
 	}
 	return act.apply(t)
 }

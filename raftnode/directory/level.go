@@ -28,13 +28,13 @@ func (c *Command) Level() uint64 {
 	case *Found:
 		return max(a.Account.level(), a.Space.level())
 	case *Admit:
-		return max(secondIf(a.Reads != 0), changeLevel(a.Change), a.Account.level(), a.Space.level())
+		return max(secondIf(a.Reads != 0), a.Account.level(), a.Space.level())
 	case *RosterChange:
-		return changeLevel(a.Change)
+		return a.Change.Kind.Level()
 	case *SignPetition:
-		return changeLevel(a.Change)
-	case *Takeover:
-		return changeLevel(a.Change)
+		return a.Change.Kind.Level()
+	case *ResetKeeper, *DropPetition:
+		return 2
 	case *PutAccount:
 		return max(a.Account.level(), a.Space.level())
 	case *UseInvite:
@@ -48,11 +48,6 @@ func (c *Command) Level() uint64 {
 	case *SetMember, *SetOwner, *EndSpace, *RemoveSpace, *SetSite, *PutLink, *DropLink:
 		return 2
 	}
-	return 1
-}
-
-// changeLevel is the level that a change of the roster needs.
-func changeLevel(c roster.Change) uint64 {
 	return 1
 }
 

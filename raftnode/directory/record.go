@@ -179,6 +179,8 @@ type Petition struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	// Since is the time of the first signature.
 	Since int64 `cbor:"2,keyasint,omitempty"`
+	// Due is when an inheritance has waited for long enough; zero until all have signed.
+	Due int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // Entry is one row of the diary: what happened, for a page to put into words.

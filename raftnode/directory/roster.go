@@ -2,7 +2,6 @@ package directory
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -95,8 +94,11 @@ func (t *txn) noteRoster(k roster.Kind, old, next *roster.State) {
 		return
 	}
 	for _, b := range next.Boxes() {
-		if was, _ := old.Box(b.ID); was.Status != b.Status || was.Name != b.Name {
+		switch was, _ := old.Box(b.ID); {
+		case was.Status != b.Status || was.Name != b.Name:
 			t.note(boxEntry(k, old, next, b))
+		case was.Handed != b.Handed && next.Active(b.ID):
+			t.noteKeeper(diaryCode(k), old, b.ID, b.Keeper)
 		}
 	}
 	for _, h := range next.Houses() {
@@ -127,10 +129,15 @@ func boxEntry(k roster.Kind, old, next *roster.State, b roster.Box) Entry {
 	if r, ok := next.Box(b.Replacement); ok {
 		about["replacement"] = r.Name
 	}
-	return Entry{What: map[roster.Kind]string{
+	return Entry{What: diaryCode(k), About: about}
+}
+
+func diaryCode(k roster.Kind) string {
+	return map[roster.Kind]string{
 		roster.Admit: "box-admitted", roster.Rename: "box-renamed", roster.Retire: "box-retired",
 		roster.Gone: "box-gone", roster.Stolen: "box-stolen", roster.Takeover: "box-taken-over",
-	}[k], About: about}
+		roster.Hand: "box-handed-on", roster.Rekey: "box-rekeyed", roster.Inherit: "box-inherited", roster.Part: "box-parted",
+	}[k]
 }
 
 func (f *Found) apply(t *txn) Code {
@@ -221,55 +228,48 @@ func (r *RosterChange) apply(t *txn) Code {
 	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover {
 		return Invalid // those bring an account or a replica along
 	}
-	code := t.extend(r.Change)
-	if code == Done {
-		t.dropPetitions()
+	if r.Change.Kind == roster.Inherit {
+		return Invalid // it waits as a petition
 	}
-	return code
+	return t.change(r.Change)
 }
 
-// dropPetitions drops those that no signature can complete in the new roster;
-// the one that has just succeeded is among them.
-func (t *txn) dropPetitions() {
-	for _, p := range t.Petitions() {
-		if _, _, err := t.roster.Gather(p.Change); err != nil {
-			t.delete(petitionKey(petitionID(p.Change)))
-			t.meta.Petitions--
+// change makes a change that has its signatures.
+func (t *txn) change(c roster.Change) Code {
+	if code := t.extend(c); code != Done {
+		return code
+	}
+	if c.Kind == roster.Part && !t.votersStay() {
+		return Votes
+	}
+	t.dropPetitions()
+	return t.followKeeper(c)
+}
+
+// votersStay reports whether most of the circle shard's voters are active boxes.
+func (t *txn) votersStay() bool {
+	p, _ := t.Placement(ident.CircleShard)
+	lead := 0
+	for _, r := range p.Replicas {
+		switch {
+		case r.Role != placement.Voter:
+		case t.active(r.Box):
+			lead++
+		default:
+			lead--
 		}
 	}
+	return lead > 0
 }
 
-func (p *SignPetition) apply(t *txn) Code {
-	if k := p.Change.Kind; k != roster.Gone && k != roster.Stolen {
+// tooNew is the refusal of what needs a higher level. A box of level 1 decodes a change of
+// any kind, and has its own words for one that it does not know.
+func tooNew(act action) Code {
+	switch act.(type) {
+	case *RosterChange:
+		return Refused
+	case *SignPetition:
 		return Invalid
 	}
-	whole, needs, err := t.roster.Gather(p.Change)
-	key := petitionKey(petitionID(p.Change))
-	var known Petition
-	open := t.get(key, &known)
-	if err == nil && open {
-		whole, needs, err = t.roster.Gather(whole, known.Change)
-	}
-	switch {
-	case errors.Is(err, roster.ErrOutdated):
-		return Changed
-	case err != nil:
-		return Refused
-	case needs == 0:
-		return (&RosterChange{Change: whole}).apply(t)
-	case !open && t.meta.Petitions >= MaxPetitions:
-		return Full
-	}
-	if !open {
-		known.Since = t.cmd.Time
-		t.meta.Petitions++
-	}
-	known.Change, t.needs = whole, needs
-	t.put(key, known)
-	return Waiting
-}
-
-// petitionID names a petition by what is signed: two kinds may share a body.
-func petitionID(c roster.Change) [32]byte {
-	return sha256.Sum256(append([]byte{byte(c.Kind)}, c.Body...))
+	return TooNew
 }

@@ -26,6 +26,7 @@ const (
 	tableOrder        = 0x4c // number → command ID
 
 	// From level 2 on.
+	tableNextKeys   = 0x57 // account ID → NextKey
 	tableLinks      = 0x4d // shard, hash → Link
 	tableLinkHashes = 0x4e // hash → shard
 	tableDomains    = 0x4f // domain → shard
