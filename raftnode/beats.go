@@ -56,7 +56,10 @@ func (b *beats) send() {
 			beat.Echo, beat.Lay = p.sent, b.n.now().Sub(p.arrived).Nanoseconds()
 			p.sent = 0
 		}
-		b.n.post(box, func(f *frame) { f.Beat = beat }, 64)
+		if b.alive(box) {
+			beat.Tally = b.n.tallies.tell(box)
+		}
+		b.n.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.size())
 	}
 	b.noticeSilence()
 }
@@ -122,6 +125,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	case beat.Digest != b.n.digest(from, b.n.cfg.Box):
 		b.n.wakeLedBy(from)
 	}
+	b.n.tallies.hear(from, beat)
 	b.n.heardBeat(from, p)
 }
 

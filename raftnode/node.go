@@ -95,6 +95,7 @@ type Node struct {
 	exchange *exchange.Exchange
 	machine  directory.Machine
 	mail     *mail
+	tallies  *tallies
 	opened   time.Time
 	boot     uint64 // drawn at every start: of beats, and the incarnation of write IDs
 
@@ -150,6 +151,7 @@ func Open(cfg Config) (*Node, error) {
 		n.close()
 		return nil, err
 	}
+	n.openCounts()
 	n.serve()
 	return n, nil
 }
@@ -186,7 +188,7 @@ func newNode(cfg Config) (*Node, error) {
 	for _, b := range cfg.Known {
 		n.known[b] = true
 	}
-	n.beats = newBeats(n)
+	n.beats, n.tallies = newBeats(n), newTallies(n.boot)
 	var err error
 	n.exchange, err = exchange.New(exchange.Config{Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now})
 	return n, err
@@ -267,6 +269,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.followCircle()
 	n.spawn(n.keepPlanning)
+	n.spawn(n.keepTallies)
 	n.spawn(n.bringBranches)
 	n.spawn(n.keepTidy)
 	n.takeCare()

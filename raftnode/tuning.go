@@ -15,6 +15,7 @@ const (
 	beatEvery   = time.Second
 	beatMissing = 4 * time.Second // no beat for so long: the box is away
 	apartAfter  = 4 * time.Second // no quorum for so long: the shard is apart
+	countsEvery = time.Minute     // what other boxes told of their logs is written so often, if it changed
 )
 
 // Housekeeping.

@@ -1,0 +1,169 @@
+package raftnode
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/wire"
+)
+
+// Position is a place in the log of a shard.
+type Position struct {
+	Term  uint64 `cbor:"1,keyasint,omitempty"`
+	Index uint64 `cbor:"2,keyasint,omitempty"`
+}
+
+// Reaches reports whether a log that ends at p is as new as one that ends at o, as raft
+// judges it in an election.
+func (p Position) Reaches(o Position) bool {
+	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index)) >= 0
+}
+
+// Forgotten says that a replica began this run with less than it once had on its disk.
+type Forgotten struct {
+	Shard ident.ShardID
+	Found Position    // where its log ended at the start; zero: it was not there
+	Had   Position    // the last committed entry that it is known to have had
+	By    ident.BoxID // who knows that
+}
+
+type replicaName struct {
+	shard ident.ShardID
+	id    ident.ReplicaID
+}
+
+// Forgot returns what the disk of this box has forgotten, by shard, as far as the other boxes
+// have told since the start. A replica stays in the list when it has caught up, and leaves it
+// when it gets another number, to which nothing was promised.
+func (n *Node) Forgot() (list []Forgotten) {
+	n.tallies.mu.Lock()
+	behind := maps.Clone(n.tallies.behind)
+	n.tallies.mu.Unlock()
+	for name, f := range behind {
+		if rep := n.replica(name.shard); rep != nil && rep.id == name.id {
+			list = append(list, f)
+		}
+	}
+	slices.SortFunc(list, func(a, b Forgotten) int { return cmp.Compare(a.Shard, b.Shard) })
+	return list
+}
+
+// count returns the last entry applied, if the log has it on disk.
+// Invariant: it is committed, so this replica's log never again ends before it. The end of
+// the log would not do: a leader may take that back.
+func (r *replica) count() (count, bool) {
+	index, term := r.state.Applied()
+	logged, err := r.log.Term(index)
+	c := count{Shard: r.shard, Replica: r.id, At: Position{term, index}}
+	return c, err == nil && logged == term && index > 0 && r.failure() == nil
+}
+
+// compare takes what a friend remembers of this box. It is held against the logs as they
+// were found: they may have grown since, and with other entries.
+func (t *tallies) compare(by ident.BoxID, told []count) {
+	for _, c := range told {
+		name, f := replicaName{c.Shard, c.Replica}, Forgotten{Shard: c.Shard, Had: c.At, By: by}
+		if start := t.atStart[c.Shard]; start.Replica == c.Replica {
+			f.Found = start.At
+		}
+		if !f.Found.Reaches(c.At) && !t.behind[name].Had.Reaches(c.At) && len(t.behind) < maxTallyRows {
+			t.behind[name] = f
+		}
+	}
+}
+
+// keep remembers a count of another box; false when there is no room. Under one number it
+// never falls: a box that forgot hears of it at every start, until it has caught up.
+func (t *tallies) keep(box ident.BoxID, boot uint64, c count) bool {
+	if t.counts[box] == nil {
+		t.counts[box] = map[ident.ShardID]count{}
+	}
+	counts := t.counts[box]
+	switch old, known := counts[c.Shard]; {
+	case c.Replica == old.Replica && old.At.Reaches(c.At):
+		return true
+	case c.Replica == 0:
+		delete(counts, c.Shard)
+	case !known && len(counts) >= maxTallyRows:
+		return false
+	default:
+		c.Boot = boot
+		counts[c.Shard] = c
+	}
+	t.unsaved = true
+	return true
+}
+
+// toldBefore returns the counts that a box told in other runs than this one.
+func (t *tallies) toldBefore(box ident.BoxID, boot uint64) (list []count) {
+	for _, shard := range slices.Sorted(maps.Keys(t.counts[box])) {
+		if c := t.counts[box][shard]; c.Boot != boot {
+			c.Boot = 0
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// maxCountsFile bounds the file of the other boxes' counts, in bytes.
+const maxCountsFile = 32 << 20
+
+func (n *Node) countsPath() string { return filepath.Join(n.cfg.Dir, "shards", "counts") }
+
+// openCounts notes where the logs end, and reads what is remembered of the others. A file that
+// is missing, old or damaged only lets less be noticed.
+func (n *Node) openCounts() {
+	t := n.tallies
+	for shard, rep := range n.replicas {
+		last, _ := rep.log.LastIndex() // never fails
+		term, _ := rep.log.Term(last)  // known of the last entry
+		t.atStart[shard] = count{Shard: shard, Replica: rep.id, At: Position{term, last}}
+	}
+	var saved map[ident.BoxID][]count
+	b, err := onefile.Read(n.countsPath(), maxCountsFile)
+	if err == nil {
+		err = wire.Unmarshal(b, &saved)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("read counts", "err", err)
+		return
+	}
+	for box, list := range saved {
+		for _, c := range list {
+			t.keep(box, c.Boot, c)
+		}
+	}
+	t.unsaved = false
+}
+
+func (n *Node) saveCounts() {
+	t := n.tallies
+	counts := t.takeUnsaved(n.others())
+	if counts == nil {
+		return
+	}
+	if err := onefile.Replace(n.countsPath(), wire.MustMarshal(counts)); err != nil {
+		n.log.Warn("save counts", "err", err) // tried again when one changes
+	}
+}
+
+// takeUnsaved returns the counts of some boxes, nil when nothing is to be written.
+func (t *tallies) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]count {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.on || !t.unsaved {
+		return nil
+	}
+	t.unsaved = false
+	counts := map[ident.BoxID][]count{}
+	for _, box := range boxes {
+		counts[box] = slices.Collect(maps.Values(t.counts[box]))
+	}
+	return counts
+}
