@@ -18,6 +18,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/rental"
+	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
 
@@ -140,6 +141,9 @@ func (h *Host) rent(ctx context.Context, r addrbook.Rented, chain [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	until, err := h.tryRent(ctx, r, chain)
+	if errors.Is(err, rental.ErrNotAllowed) {
+		until, err = h.rentOld(ctx, r, chain)
+	}
 	h.mu.Lock()
 	if err != nil {
 		h.rents.next[r] = time.Now().Add(rentedAgain)
@@ -155,6 +159,23 @@ func (h *Host) rent(ctx context.Context, r addrbook.Rented, chain [][]byte) {
 	}
 	h.log.Debug("relay takes us", "relay", r.Box.Short())
 	poke(h.republish)
+}
+
+// rentOld shows as much of the chain as a relay of level 1 reads. No circle waits for its
+// relay to be updated; until it is, it serves those who were members then.
+func (h *Host) rentOld(ctx context.Context, r addrbook.Rented, chain [][]byte) (time.Time, error) {
+	end := slices.IndexFunc(chain, func(b []byte) bool {
+		c, err := roster.Decode(b)
+		return err == nil && c.Kind.Level() > 1
+	})
+	if end < 0 {
+		return time.Time{}, rental.ErrNotAllowed
+	}
+	until, err := h.tryRent(ctx, r, chain[:end])
+	if err == nil {
+		h.log.Warn("relay must be updated to learn who is in the circle", "relay", r.Box.Short())
+	}
+	return until, err
 }
 
 func (h *Host) tryRent(ctx context.Context, r addrbook.Rented, chain [][]byte) (until time.Time, err error) {

@@ -10,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
+	"redhen/provision/wire"
 )
 
 // circleOf is a circle of one box, and its chain.
@@ -24,6 +25,25 @@ func circleOf(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) {
 		t.Fatal(err)
 	}
 	return s.Circle(), [][]byte{roster.Encode(c)}
+}
+
+// Rule: a relay that refuses a chain for a kind that it does not know still serves the circle.
+func TestAnOldRelayIsShownWhatItReads(t *testing.T) {
+	key := newKey(t)
+	circle, chain := circleOf(t, key)
+	part := roster.NewPart(roster.PartBody{Circle: circle, Boxes: []roster.Lost{{Box: newKey(t).BoxID()}}}, key)
+	relay, box := testHost(t, Config{RelayFor: []ident.CircleID{circle}}), testHost(t, Config{Key: key})
+	run(t, relay)
+	relay.Handle(chainProtocol, all, func(_ context.Context, _ ident.BoxID, s Stream) {
+		var shown [][]byte
+		wire.Write(s, chainAnswer{Known: wire.Read(s, maxChain, &shown) == nil && len(shown) == 1 && relay.guests.rent.Learn(shown) == nil})
+	})
+	at := addrbook.Rented{Box: relay.Self(), At: netip.AddrPortFrom(loopback, uint16(relay.Port()))}
+	box.guests.setRented([]addrbook.Rented{at})
+	box.rent(t.Context(), at, append(chain, roster.Encode(part)))
+	if len(box.HeldRelays()) != 1 {
+		t.Error("the relay does not take the box")
+	}
 }
 
 // Rule: names are told again to a relay that did not answer, and not to one that knows of
