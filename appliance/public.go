@@ -28,7 +28,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
-	"redhen/provision/roster"
 	"redhen/raftnode"
 )
 
@@ -174,7 +173,7 @@ func (a *Appliance) followName(ctx context.Context) error {
 			a.log.Warn("certificates", "err", err)
 		}
 		if err := a.afterTheft(ctx); err != nil && ctx.Err() == nil {
-			a.log.Warn("secrets that a stolen box knows are not changed yet", "err", err)
+			a.log.Warn("secrets that a box outside knows are not changed yet", "err", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -209,14 +208,14 @@ func (a *Appliance) wantCerts(ctx context.Context) error {
 const rotatedName = "domain/rotated"
 
 // afterTheft changes the circle's secret and the certificates' keys once for a box that
-// was stolen: it is the leader's to do. The token only a person can change; status asks for it.
+// was stolen or has parted: it is the leader's to do. The token only a person can change; status asks for it.
 func (a *Appliance) afterTheft(ctx context.Context) error {
 	if leads, some := a.leadsCircle(ctx); !leads || !some {
 		return nil
 	}
-	var stolen uint64 // the place in the roster where the last theft was noted: no clock is asked
+	var stolen uint64 // the place in the roster where the last one was noted: no clock is asked
 	for _, b := range a.circle.Roster().Boxes() {
-		if b.Status == roster.StatusStolen {
+		if b.Status.ShutOut() {
 			stolen = max(stolen, b.Rev)
 		}
 	}

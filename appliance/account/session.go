@@ -148,7 +148,7 @@ func (a *Accounts) Verify(token string) (Session, error) {
 		return Session{}, fmt.Errorf("%w: revoked", ErrSession)
 	case !c.inTime(now):
 		return Session{}, fmt.Errorf("%w: expired", ErrSession)
-	case !trusted(box, c, now):
+	case !a.trusted(box, c, now):
 		return Session{}, fmt.Errorf("%w: issued by a box that may not", ErrSession)
 	}
 	s := c.session(person.Name)
@@ -163,11 +163,14 @@ func (c claims) inTime(now time.Time) bool {
 
 // trusted says whether the box's word still counts. A burnt box's does for a
 // while, for what it signed before. A retired box left with its keeper, who could
-// sign anything under an old date, and a stolen one is in wrong hands: never.
-func trusted(box roster.Box, c claims, now time.Time) bool {
+// sign anything under an old date, and a stolen one is in wrong hands: never. One that
+// has parted believes itself, so that nobody is locked out at home.
+func (a *Accounts) trusted(box roster.Box, c claims, now time.Time) bool {
 	switch box.Status {
 	case roster.StatusActive:
 		return true
+	case roster.StatusParted:
+		return box.ID == a.cfg.Key.BoxID()
 	case roster.StatusGone:
 		return c.Issued < box.Until && now.Before(time.UnixMilli(box.Until).Add(goneGrace))
 	}

@@ -106,6 +106,7 @@ func TestSessionsOfABoxThatLeft(t *testing.T) {
 		{roster.Gone, true},
 		{roster.Retire, false},
 		{roster.Stolen, false},
+		{roster.Part, false},
 	} {
 		t.Run(tt.kind.String(), func(t *testing.T) {
 			w := newWorld(t)
@@ -119,6 +120,9 @@ func TestSessionsOfABoxThatLeft(t *testing.T) {
 			w.pass(time.Minute)
 			if _, err := w.at(1).Verify(w.session(3, "hen1")); !errors.Is(err, ErrSession) {
 				t.Errorf("from after: got %v, want ErrSession", err)
+			}
+			if _, err := w.at(3).Verify(w.session(3, "hen1")); (err == nil) != (tt.kind == roster.Part) {
+				t.Errorf("at the box itself: %v", err)
 			}
 			w.pass(goneGrace)
 			if _, err := w.at(1).Verify(token); !errors.Is(err, ErrSession) {

@@ -2,6 +2,7 @@ package account
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +80,7 @@ func (w *world) join(n int, person directory.Account) {
 func (w *world) do(c directory.Command) {
 	w.t.Helper()
 	w.index++
-	c.ID[0], c.ID[1], c.By, c.Time = 1, byte(w.index), boxKey(1).BoxID(), w.clock().UnixMilli()
+	c.ID[0], c.ID[1], c.By, c.Time = 1, byte(w.index), cmp.Or(c.By, boxKey(1).BoxID()), w.clock().UnixMilli()
 	out, err := w.machine.Apply(w.state, w.index, c)
 	if err != nil || out.Code != directory.Done {
 		w.t.Fatalf("command refused: %q, %v", out.Code, err)
@@ -106,6 +107,12 @@ func (w *world) leaves(kind roster.Kind) {
 	change := map[roster.Kind]func() roster.Change{
 		roster.Gone:   func() roster.Change { return roster.NewGone(body, keys...) },
 		roster.Stolen: func() roster.Change { return roster.NewStolen(body, keys...) },
+		roster.Part: func() roster.Change {
+			for n := range 3 {
+				w.do(directory.Command{By: boxKey(n + 1).BoxID(), SetBox: &directory.SetBox{Settings: directory.BoxSettings{Reads: 2}}})
+			}
+			return roster.NewPart(roster.PartBody{Circle: body.Circle, Boxes: []roster.Lost{{Box: body.Box, Rev: body.Rev}}, Time: at}, keys...)
+		},
 		roster.Retire: func() roster.Change {
 			return roster.NewRetire(roster.RetireBody{Circle: body.Circle, Box: body.Box, Rev: body.Rev, Time: at}, boxKey(3))
 		},

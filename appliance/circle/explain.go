@@ -128,6 +128,7 @@ func refusedWords(code directory.Code) Words {
 		directory.Exists:    {"There is one of that name already.", "Choose another name."},
 		directory.NameTaken: {"There is an account or space of that name already.", "Choose another name."},
 		directory.Full:      {"The circle has as many of those as it can have.", "Remove one first."},
+		directory.Votes:     {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
 		directory.Keeps:     {"That account keeps a box of the circle.", "Have the box leave the circle first."},
 		directory.Expired:   {"That invitation is too old, or was used already.", "Ask for a new one."},
 	}

@@ -24,7 +24,7 @@ func TestEveryErrorHasWords(t *testing.T) {
 	}
 	for _, c := range []directory.Code{
 		directory.Invalid, directory.Stranger, directory.NotYours, directory.Refused, directory.Changed, directory.Missing,
-		directory.Exists, directory.NameTaken, directory.Full, directory.Keeps, directory.Expired, "something-newer",
+		directory.Exists, directory.NameTaken, directory.Full, directory.Keeps, directory.Votes, directory.Expired, "something-newer",
 	} {
 		errs = append(errs, &RefusedError{c})
 	}

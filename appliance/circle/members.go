@@ -136,9 +136,9 @@ func (c *Circle) tellHost() error {
 }
 
 // departed returns the boxes that may ask how it stands with them: first those that were
-// given up, which may come home; then those that left, which may not have heard yet that they did.
+// given up, which may come home; then those that left or parted, which may not have heard yet that they did.
 func departed(r *roster.State) (boxes []ident.BoxID) {
-	for _, status := range []roster.Status{roster.StatusGone, roster.StatusRetired} {
+	for _, status := range []roster.Status{roster.StatusGone, roster.StatusRetired, roster.StatusParted} {
 		for _, b := range r.Boxes() {
 			if b.Status == status && len(boxes) < p2p.MaxDeparted {
 				boxes = append(boxes, b.ID)

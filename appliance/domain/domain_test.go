@@ -394,6 +394,14 @@ func TestAStolenBoxKnewTheToken(t *testing.T) {
 		expect("after the theft", TokenStolen)
 		w.set()
 		expect("with another token", NoTrouble)
+		friend, _ := w.roster.Box(w.boxes[1])
+		w.roster, err = w.roster.Apply(roster.NewPart(roster.PartBody{
+			Circle: w.roster.Circle(), Boxes: []roster.Lost{{Box: friend.ID, Rev: friend.Rev}}, Time: time.Now().UnixMilli(),
+		}, key(t, 101)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		expect("after a parting", TokenStolen)
 	})
 }
 

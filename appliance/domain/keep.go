@@ -14,7 +14,6 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/roster"
 )
 
 const (
@@ -283,10 +282,10 @@ func dropped(last written, s Settings, hosts []Host) (list []Host) {
 	return list
 }
 
-// stolenSince reports whether a box was stolen that knew what was set at the time.
+// stolenSince reports whether a box was stolen, or has parted, that knew what was set at the time.
 func (d *Domain) stolenSince(ms int64) bool {
 	for _, b := range d.cfg.Roster().Boxes() {
-		if b.Status == roster.StatusStolen && b.Until > ms {
+		if b.Status.ShutOut() && b.Until > ms {
 			return true
 		}
 	}

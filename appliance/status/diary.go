@@ -26,6 +26,7 @@ const (
 	whatRetired  = "box-retired"
 	whatGone     = "box-gone"
 	whatStolen   = "box-stolen"
+	whatParted   = "box-parted"
 	whatTaken    = "box-taken-over"
 	whatGoesOn   = "space-goes-on"
 )
@@ -76,10 +77,20 @@ func toldOnce(rows []directory.Entry) (list []directory.Entry) {
 // inFull is a row in which people are called as their friends call them, as far as they
 // still have an account; it is stored with the names by which they log in.
 func inFull(v directory.View, e directory.Entry) directory.Entry {
-	who := map[string]string{"account-added": "name", "password-reset": "name", "passkey-added": "name", whatGoesOn: "space", "box-kept": "keeper"}[e.What]
-	if a, ok := v.AccountByName(e.About[who]); who != "" && ok && a.FullName != "" {
-		e.About = maps.Clone(e.About)
-		e.About[who] = a.FullName
+	var people []string
+	switch e.What {
+	case "account-added", "password-reset", "passkey-added":
+		people = []string{"name"}
+	case whatGoesOn:
+		people = []string{"space"}
+	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped":
+		people = []string{"keeper", "name"}
+	}
+	for _, who := range people {
+		if a, ok := v.AccountByName(e.About[who]); ok && a.FullName != "" {
+			e.About = maps.Clone(e.About)
+			e.About[who] = a.FullName
+		}
 	}
 	return e
 }

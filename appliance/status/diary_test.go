@@ -15,6 +15,7 @@ import (
 func TestDiaryInWords(t *testing.T) {
 	at := noon.Add(-48 * time.Hour)
 	since := strconv.FormatInt(at.Add(-3*time.Hour).UnixMilli(), 10)
+	keepers := map[string]string{"box": "Mabel", "house": "Mill Lane", "name": "Ada", "keeper": "Ben"}
 	var got []string
 	for _, e := range []directory.Entry{
 		{What: "circle-founded", About: map[string]string{"name": "Riverside"}},
@@ -23,6 +24,12 @@ func TestDiaryInWords(t *testing.T) {
 		{What: "box-gone", About: map[string]string{"box": "Mabel", "house": "Mill Lane"}},
 		{What: "box-gone", About: map[string]string{"box": "Mabel", "house": "Mill Lane", "replacement": "Nora"}},
 		{What: "box-stolen", About: map[string]string{"box": "Mabel", "house": "Mill Lane"}},
+		{What: "box-parted", About: map[string]string{"box": "Mabel", "house": "Mill Lane"}},
+		{What: "box-handed-on", About: keepers},
+		{What: "box-rekeyed", About: keepers},
+		{What: "heir-named", About: keepers},
+		{What: "heir-dropped", About: keepers},
+		{What: "box-inherited", About: keepers},
 		{What: "box-taken-over", About: map[string]string{"box": "Mabel", "house": "Mill Lane"}},
 		{What: "space-goes-on", About: map[string]string{"space": "ada", "box": "Olive"}},
 		{What: "box-renamed", About: map[string]string{"box": "Mabel", "was": "May"}},
