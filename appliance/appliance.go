@@ -127,6 +127,8 @@ type Appliance struct {
 	claimCode string // for a fresh box, a gift, and a forgotten password
 	seen      bool   // its screen has a display, as far as is known
 
+	tooOld bool // for its circle: it does nothing but take an update
+
 	anew chan struct{} // capacity 1: the box is to begin anew
 
 	linked  bool            // the host runs
@@ -141,7 +143,7 @@ func Open(cfg Config) (*Appliance, error) {
 		return nil, err
 	}
 	a := &Appliance{cfg: cfg, log: cfg.Logger, unlock: func() {}, endBase: func() {}, anew: make(chan struct{}, 1)}
-	for _, open := range []func() error{a.openState, a.openStorage, a.openLinks, a.openPeople, a.openPublic, a.checkLevel, a.openUpdates, a.openDoors} {
+	for _, open := range []func() error{a.openState, a.openStorage, a.openLinks, a.openUpdates, a.openPeople, a.openPublic, a.openLevel, a.openDoors} {
 		if err := open(); err != nil {
 			a.close()
 			return nil, err
@@ -265,7 +267,7 @@ func (a *Appliance) openPeople() (err error) {
 	}
 	a.circle, err = circle.New(circle.Config{
 		Key: a.key, Dir: a.cfg.Dir, Node: a.node, Host: a.host,
-		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status,
+		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status, Program: a.program(),
 	})
 	if err != nil {
 		return err
@@ -276,7 +278,7 @@ func (a *Appliance) openPeople() (err error) {
 	}
 	a.useRelays()
 	a.host.BringVisitors(a.visitorNames)
-	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Logger: a.log})
+	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.watch, err = status.New(status.Config{
 		Box: a.key.BoxID(), Node: a.node, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
@@ -286,6 +288,7 @@ func (a *Appliance) openPeople() (err error) {
 		Wifi:         a.wifiNow,
 		Now:          a.now,
 		Home:         a.atHome,
+		Tickets:      a.circle.Desk().Tickets,
 		Public:       a.publicName,
 		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
 		CardProblems: a.cardProblems,
@@ -365,6 +368,9 @@ func (a *Appliance) self() roster.Box {
 // houses, and everything is put down safely. It returns the reason when it ends by itself.
 func (a *Appliance) Run(ctx context.Context) error {
 	defer a.close()
+	if a.tooOld {
+		return a.awaitUpdate(ctx)
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	inner, doorsClosed := context.WithCancel(context.WithoutCancel(ctx)) // what is under way at the doors needs the node
 	group.Go(func() error { return ended("node", a.node.Run(inner)) })
@@ -433,10 +439,10 @@ func (a *Appliance) Addr() string {
 // atHome tells the status who is not at home.
 func (a *Appliance) atHome() (lost *status.Outcast, returns []status.Return, parted *status.Parted) {
 	if o := a.home.Outcast(); o != nil {
-		lost = &status.Outcast{Since: o.Since, Box: o.Box, House: o.House}
+		lost = &status.Outcast{Since: o.Since, Box: o.Box, House: o.House, TooOld: o.TooOld}
 	}
 	for _, r := range a.home.Returns() {
-		returns = append(returns, status.Return{Box: r.Name, House: r.House, Since: r.Since})
+		returns = append(returns, status.Return{Box: r.Name, House: r.House, Since: r.Since, TooOld: r.TooOld})
 	}
 	if p := a.home.Parted(); p != nil {
 		parted = &status.Parted{Since: p.Since, Here: p.Here, There: p.There, Picked: p.Picked}

@@ -60,7 +60,7 @@ func (a *Appliance) openDoors() (err error) {
 		Box: a.key.BoxID(), Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Logger: a.log,
-		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a,
+		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
 	}
 	if a.disks != nil {
 		cfg.Found = a.disks
@@ -287,7 +287,7 @@ func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
 		SetStrangers: a.SetStrangers, Naming: a,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
-		Bakery: a.bakery(),
+		Bakery: a.bakery(), Image: a.image,
 	}
 	if a.updater != nil {
 		cfg.Updates = a.updater

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"html"
-	"net/http"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/words"
 	"redhen/images/layout"
 )
@@ -60,10 +59,8 @@ func (a *Appliance) tellLevel(ctx context.Context) (bool, error) {
 	if err != nil || told == layout.Level || !a.circle.Claimed() {
 		return err == nil, err
 	}
-	if a.updater != nil {
-		if trial, err := a.updater.OnTrial(); err != nil || trial {
-			return false, err
-		}
+	if a.onTrial() {
+		return false, nil
 	}
 	if err := a.circle.Reads(ctx, layout.Level); err != nil {
 		return false, err
@@ -72,13 +69,53 @@ func (a *Appliance) tellLevel(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// TooOldPage says on every page that the box does not run, and why.
-func TooOldPage() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		in := words.For(r)
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		fmt.Fprintf(w, "<!doctype html><meta charset=utf-8><meta name=viewport content='width=device-width'><title>redhen</title><h1>%s</h1><p>%s",
-			html.EscapeString(in.Say("old.head")), html.EscapeString(in.Say("old.text")))
-	})
+// onTrial reports whether this redhen may yet be given up for the one before.
+func (a *Appliance) onTrial() bool {
+	if a.updater == nil {
+		return false
+	}
+	trial, err := a.updater.OnTrial()
+	return err != nil || trial
+}
+
+// reads is the level that this box reads whatever becomes of a release on trial.
+func (a *Appliance) reads() uint64 {
+	if !a.onTrial() {
+		return layout.Level
+	}
+	_, told, _ := a.circle.Formats() // zero where it is not known
+	return min(max(told, 1), layout.Level)
+}
+
+// awaitReads returns the level of this redhen once it is sure to stay. At a box that is in no
+// circle, that is as soon as its pages answer.
+func (a *Appliance) awaitReads(ctx context.Context) (uint64, error) {
+	for a.onTrial() {
+		select {
+		case <-ctx.Done():
+			return 0, fmt.Errorf("release on trial: %w", ctx.Err())
+		case <-time.After(time.Second):
+		}
+	}
+	return layout.Level, nil
+}
+
+// program is this redhen, for joining and inviting.
+func (a *Appliance) program() circle.Program {
+	p := circle.Program{Reads: a.awaitReads}
+	if a.updater != nil {
+		p.Take, p.Give = a.updater.Take, a.updater.Give
+	}
+	return p
+}
+
+// image says with an invite which redhen a new box is to have; nothing where any will do.
+func (a *Appliance) image(w *words.Words) string {
+	switch {
+	case a.node.Level() == 1:
+		return ""
+	case a.updater == nil:
+		return w.Say("ticket.image.newest")
+	}
+	return w.Say("ticket.image", "release", a.updater.Running().Release)
 }

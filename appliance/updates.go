@@ -59,7 +59,12 @@ func (a *Appliance) openUpdates() error {
 	if _, ok := cfg.Card(); ok {
 		a.disks = &dataDisks{Box: &datadisk.Box{Disks: a.cfg.Machine, Card: layout.DataDir, State: a.cfg.Dir}, updater: a.updater}
 	}
-	a.host.Handle(update.Protocol, p2p.Members, a.updater.Serve)
+	a.host.Handle(update.Protocol, p2p.Departed, a.updater.Serve)     // who was given up may need it to come home
+	if t, ok := a.lastTried(); ok && t.Number != cfg.Running.Number { // also where no diary will hear of it
+		if _, err := a.updater.NoteFailed(t.Number, t.At); err != nil {
+			a.log.Warn("release that did not do well", "err", err)
+		}
+	}
 	return nil
 }
 
@@ -70,7 +75,7 @@ const turnFor = 30 * time.Minute
 // cannot be asked, nobody else gets a turn either, and this box goes ahead unless it knows
 // of one that has the turn: whoever is left alone can still be updated.
 func (a *Appliance) turn(ctx context.Context, take bool) error {
-	if !a.circle.Claimed() {
+	if !a.circle.Claimed() || a.leftBehind() {
 		return nil
 	}
 	var until time.Time
@@ -95,13 +100,13 @@ func (a *Appliance) takeFromFriends(ctx context.Context) error {
 		return nil
 	}
 	return a.updater.Follow(ctx, update.Friends{
-		InReach: a.inReach, Canary: a.cfg.Canary, Every: a.cfg.LookForUpdates,
+		InReach: a.inReach, Canary: a.cfg.Canary, Every: a.cfg.LookForUpdates, Needed: a.leftBehind,
 		Open: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
 			return a.host.Open(ctx, box, update.Protocol)
 		},
 		Pinned: func() bool {
 			wishes, err := a.circle.BoxWishes()
-			return err != nil || wishes.Pinned
+			return err != nil && !a.tooOld || wishes.Pinned
 		},
 	})
 }
@@ -263,6 +268,9 @@ var (
 // has caught up with what is in reach, and reaches friends again if it did before. One
 // is enough: another may have been switched off meanwhile.
 func (a *Appliance) healthy(ctx context.Context) error {
+	if a.tooOld {
+		return ErrTooOld
+	}
 	ctx, end := context.WithTimeout(ctx, 10*time.Second)
 	defer end()
 	if err := a.serves(ctx); err != nil {

@@ -53,7 +53,7 @@ func runSlot(t *testing.T, dir, card string, s layout.Slot, number uint64, chang
 	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)) // shown when the test fails
 	cfg.Update = &update.Config{
 		System:  update.Card{Loader: slot.NewUEFI(card, s), Boot: card, Root: func(layout.Slot) string { return filepath.Join(card, "root") }},
-		Running: layout.About{Board: layout.AMD64, Release: "0.1", Number: number, Level: 1},
+		Running: layout.About{Board: layout.AMD64, Release: "0.1", Number: number, Level: layout.Level},
 		Keys:    programtest.Stamp(number).Keys, Every: 20 * time.Millisecond,
 	}
 	for _, c := range change {
@@ -82,7 +82,7 @@ func tryOnce(t *testing.T, card string) {
 // release is the update file of a release.
 func release(t *testing.T, number uint64) []byte {
 	t.Helper()
-	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: number, Level: 1, Lines: bundle.Lines{UEFIA: "a", UEFIB: "b"}}
+	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: number, Level: layout.Level, Lines: bundle.Lines{UEFIA: "a", UEFIB: "b"}}
 	for _, name := range []string{"boot/vmlinuz", "root"} {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(name)), Sum: sha256.Sum256([]byte(name))})
 	}

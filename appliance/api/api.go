@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/firstboot"
+	"redhen/appliance/status"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 )
@@ -127,6 +128,7 @@ type Ticket struct {
 	Text    string    `json:"ticket"`
 	Link    string    `json:"link"`
 	Expires time.Time `json:"expires"`
+	Image   string    `json:"image,omitempty"` // a sentence: which redhen the new box is to have; empty: any
 }
 
 // PersonInvite asks for an invitation of a person without a box.
@@ -145,6 +147,8 @@ type Invitation struct {
 type Invites struct {
 	Waiting []Waiting `json:"waiting"`
 	Tickets []Issued  `json:"tickets"`
+	// Outdated tells of boxes that came with a ticket, and were too old.
+	Outdated []status.Fault `json:"outdated,omitempty"`
 }
 
 // Waiting is a box that waits for somebody to let it in.
@@ -163,6 +167,8 @@ type Waiting struct {
 	SameHouse bool `json:"sameHouse,omitempty"`
 	// Back says that the box was in the circle, was given up, and asks to come home.
 	Back bool `json:"back,omitempty"`
+	// TooOld says that it has to be updated before it can.
+	TooOld bool `json:"tooOld,omitempty"`
 }
 
 // Issued is a ticket that this box made.

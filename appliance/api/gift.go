@@ -41,7 +41,8 @@ type Gift struct {
 	Code    string    `json:"code"`              // claims the box; it belongs on paper
 	Ticket  string    `json:"ticket"`
 	Expires time.Time `json:"expires"`
-	Card    string    `json:"card"` // a page to print, without the ticket
+	Card    string    `json:"card"`            // a page to print, without the ticket
+	Image   string    `json:"image,omitempty"` // with Seed, as of a Ticket
 }
 
 func (s *server) gift(r *http.Request) (any, error) {
@@ -82,7 +83,7 @@ func (s *server) gift(r *http.Request) (any, error) {
 	page, err := giftcard.HTML(card, words.English())
 	g := Gift{Written: onto.Words, Code: p.Code, Ticket: p.Ticket, Expires: p.Expires, Card: string(page)}
 	if o.Onto == "" {
-		g.Seed = string(seed.Render(p.Seed))
+		g.Seed, g.Image = string(seed.Render(p.Seed)), s.image()
 	}
 	return g, err
 }

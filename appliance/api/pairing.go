@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/status"
+	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 )
@@ -81,7 +83,14 @@ func (s *server) inviteBox(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(life)}, nil
+	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(life), s.image()}, nil
+}
+
+func (s *server) image() string {
+	if s.Image == nil {
+		return ""
+	}
+	return s.Image(words.English())
 }
 
 func (s *server) inviteAccount(r *http.Request) (any, error) {
@@ -108,7 +117,7 @@ func (s *server) keeper() (ident.AccountID, error) {
 }
 
 func (s *server) invites(*http.Request) (any, error) {
-	list := Invites{Waiting: []Waiting{}, Tickets: []Issued{}}
+	list := Invites{Waiting: []Waiting{}, Tickets: []Issued{}, Outdated: status.Outdated(words.English(), s.Circle.Desk().Tickets())}
 	for _, p := range s.Circle.Desk().Pending() {
 		list.Waiting = append(list.Waiting, Waiting{
 			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,
@@ -116,7 +125,7 @@ func (s *server) invites(*http.Request) (any, error) {
 		})
 	}
 	for _, r := range s.Home.Returns() {
-		list.Waiting = append(list.Waiting, Waiting{Box: r.Name, ID: r.Box, House: r.House, Since: r.Since, Words: []Word{}, Back: true})
+		list.Waiting = append(list.Waiting, Waiting{Box: r.Name, ID: r.Box, House: r.House, Since: r.Since, Words: []Word{}, Back: true, TooOld: r.TooOld})
 	}
 	for _, t := range s.Circle.Desk().Tickets() {
 		list.Tickets = append(list.Tickets, Issued{t.ID, stateWord(t), t.Made, t.Expires, t.Waived, t.Wrong, t.Gift})

@@ -37,7 +37,7 @@ type Spaces interface {
 	OwnersView(name string) (*space.FS, error)
 }
 
-// Config is what the interface shows. All fields are needed, but for Bakery, Updates and Disks.
+// Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks and Image.
 type Config struct {
 	Box     func() Box
 	Circle  *circle.Circle
@@ -49,6 +49,8 @@ type Config struct {
 	Bakery  Bakery    // nil: the box does not run from a card
 	Updates Updates   // nil: the same
 	Disks   DataDisks // nil: the same
+	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
+	Image func(*words.Words) string
 	// SetStrangers switches the help of strangers on or off.
 	SetStrangers func(on bool) error
 	Naming       Naming

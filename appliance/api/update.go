@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/update"
+	"redhen/appliance/words"
 	"redhen/images/layout"
 	"redhen/raftnode/directory"
 )
@@ -110,6 +111,19 @@ func (s *server) takeUpdate(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.Updates.Door(func(http.ResponseWriter, *http.Request) bool { return true }).ServeHTTP(w, r)
+}
+
+// OnlyUpdates is the interface of a box that is too old for its circle: it says who it is, takes
+// an update, and answers all else with why it does not.
+func OnlyUpdates(all http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /v1/box", all)
+	mux.Handle("/v1/update", all)
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		in := words.English()
+		new(server).answer(w, nil, &Error{"too-old", in.Say("old.waits.head") + ". " + in.Say("old.waits") + " Or give it one with redhen update."})
+	})
+	return mux
 }
 
 // Update asks what runs, and what is decided about updates.

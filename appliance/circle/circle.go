@@ -56,7 +56,7 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what a Circle stands on; all fields but Now are needed, Status by Retire alone.
+// Config is what a Circle stands on; all fields but Now and Program are needed, Status by Retire alone.
 type Config struct {
 	Key      ident.Key
 	Dir      string // where tickets are kept
@@ -64,6 +64,7 @@ type Config struct {
 	Host     Host
 	Accounts *account.Accounts
 	Hasher   *account.Hasher
+	Program  Program
 	Logger   *slog.Logger
 	Status   func(context.Context) (raftnode.Status, error) // what this box knows of itself
 	Now      func() time.Time                               // nil: time.Now

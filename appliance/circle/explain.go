@@ -130,6 +130,7 @@ func refusedWords(code directory.Code) Words {
 		directory.Full:      {"The circle has as many of those as it can have.", "Remove one first."},
 		directory.Votes:     {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
 		directory.Keeps:     {"That account keeps a box of the circle.", "Have the box leave the circle first."},
+		directory.TooOld:    {"The redhen on that box is too old for this circle.", "Have its keeper update it first."},
 		directory.Expired:   {"That invitation is too old, or was used already.", "Ask for a new one."},
 	}
 	w, ok := what[code]
@@ -145,7 +146,7 @@ func refusalCode(c pair.Code) string {
 		pair.Unknown: "unknown-ticket", pair.Expired: "expired", pair.Used: "used", pair.Revoked: "revoked",
 		pair.Burnt: "burnt", pair.WrongCircle: "wrong-circle", pair.InCircle: "in-circle", pair.Rejected: "rejected",
 		pair.WrongProof: "wrong-proof", pair.NameTaken: "name-taken", pair.BadName: "bad-name", pair.Full: "full",
-		pair.Barred: "barred", pair.Busy: "busy", pair.BadKeeper: "bad-keeper",
+		pair.Barred: "barred", pair.Busy: "busy", pair.BadKeeper: "bad-keeper", pair.TooOld: "too-old",
 	}
 	if name, ok := names[c]; ok {
 		return name

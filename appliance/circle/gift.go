@@ -116,7 +116,7 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.P
 		return err
 	}
 	j := pair.Joiner{
-		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, Progress: progress, Logger: c.log,
+		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, Progress: progress, Logger: c.log, Renew: c.cfg.Program.Take,
 		Application: pair.Application{BoxName: s.Box, HouseName: s.House, Gift: true, KeeperName: s.Keeper},
 	}
 	for _, w := range s.Ways {
@@ -126,7 +126,7 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.P
 		}
 		j.Through[i].Addrs = append(j.Through[i].Addrs, w.Addr)
 	}
-	w, err := pair.Join(ctx, j)
+	w, err := c.join(ctx, j)
 	if err == nil {
 		err = c.enter(ctx, w)
 	}

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
@@ -85,9 +84,10 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 	}
 }
 
-// Admit has the circle take a signed admission. Errors: ErrNeedsHouse, *RefusedError.
-func (c *Circle) Admit(ctx context.Context, change roster.Change) error {
-	_, err := c.command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: layout.Level}})
+// Admit has the circle take the signed admission of a box that reads a level of formats.
+// Errors: ErrNeedsHouse, *RefusedError.
+func (c *Circle) Admit(ctx context.Context, change roster.Change, reads uint64) error {
+	_, err := c.command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: reads}})
 	return err
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
@@ -25,6 +24,7 @@ type Host = *p2p.Host
 func (c *Circle) openDesk() (err error) {
 	c.desk, err = pair.New(pair.Config{
 		Host: c.cfg.Host, Key: c.cfg.Key, Dir: c.cfg.Dir, Circle: c.Roster, Admit: c.admit, Guide: c.guide, Logger: c.log,
+		Level: c.level, Release: c.cfg.Program.Give,
 	})
 	return err
 }
@@ -100,7 +100,7 @@ func (c *Circle) ask(ctx context.Context, text string, place Place, keeper Perso
 	if err := account.CheckName(account.CleanName(keeper.Login)); err != nil {
 		return w, err
 	}
-	return pair.Join(ctx, pair.Joiner{
+	return c.join(ctx, pair.Joiner{
 		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, Progress: progress, Logger: c.log, Fit: who.fit,
 		Application: pair.Application{BoxName: place.Box, HouseName: place.House, KeeperName: keeper.asked()},
 	})
@@ -216,6 +216,8 @@ func (c *Circle) admitNew(ctx context.Context, app pair.Application, change rost
 		return nil
 	case directory.NameTaken, directory.Exists:
 		return &pair.Refusal{Code: pair.NameTaken}
+	case directory.TooOld:
+		return &pair.Refusal{Code: pair.TooOld}
 	case directory.Full:
 		return &pair.Refusal{Code: pair.Full}
 	case directory.Invalid:
@@ -230,7 +232,7 @@ func (c *Circle) admitNew(ctx context.Context, app pair.Application, change rost
 // the keeper has one, which the desk has seen proved.
 func (c *Circle) admission(app pair.Application, change roster.Change) (*directory.Admit, error) {
 	if len(app.Account) == 0 {
-		return &directory.Admit{Change: change, Reads: layout.Level}, nil
+		return &directory.Admit{Change: change, Reads: app.Reads()}, nil
 	}
 	var acc directory.Account
 	if err := wire.Unmarshal(app.Account, &acc); err != nil {
@@ -241,7 +243,7 @@ func (c *Circle) admission(app pair.Application, change roster.Change) (*directo
 	}
 	acc.Version, acc.Epoch = 0, 0
 	space, err := c.newSpace(acc)
-	return &directory.Admit{Change: change, Account: &acc, Space: space, Reads: layout.Level}, err
+	return &directory.Admit{Change: change, Account: &acc, Space: space, Reads: app.Reads()}, err
 }
 
 // welcome is what an admitted box needs to take part.

@@ -63,6 +63,9 @@ func (s *Start) see(p pair.Progress) {
 		case p.Stage == pair.Admitted:
 			st.Doing = Entering
 			st.tell(Text{key: "entering"})
+		case p.Stage == pair.Renewing:
+			st.Doing = Looking
+			st.tell(Text{key: "renewing"})
 		case p.Err != nil:
 			st.Doing = Looking
 			st.tell(Text{key: "trying", snag: snag})

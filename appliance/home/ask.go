@@ -52,7 +52,7 @@ func (h *Home) lookAround(ctx context.Context) error {
 func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	then, admit, giveWay := mine, []byte(nil), false
 	for range maxRounds {
-		r, err := h.exchange(ctx, box, call{Circle: mine.Circle(), Len: then.Len(), Head: then.Head(), Admit: admit, Pick: h.picked()})
+		r, err := h.exchangeTelling(ctx, box, call{Circle: mine.Circle(), Len: then.Len(), Head: then.Head(), Admit: admit, Pick: h.picked()})
 		switch {
 		case err != nil:
 			return err
@@ -86,7 +86,7 @@ func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) err
 		case r.Waiting:
 			there, _ := then.Box(box)
 			house, _ := then.House(there.House)
-			h.setOutcast(&Outcast{Since: time.UnixMilli(self.Until), Box: there.Name, House: house.Name})
+			h.setOutcast(&Outcast{Since: time.UnixMilli(self.Until), Box: there.Name, House: house.Name, TooOld: r.TooOld})
 			return nil
 		case admit != nil:
 			return errors.New("not admitted, and not told why")
@@ -159,6 +159,19 @@ func (h *Home) leaveBranch(ctx context.Context, r *roster.State, at reply) error
 	h.setParted(nil)
 	h.log.Info("the other side goes on", "era", r.Era())
 	return nil
+}
+
+// exchangeTelling makes a call, and tells with an admission which level this box reads. A box of
+// level 1 hangs up at that, and need not know: it is asked again without.
+func (h *Home) exchangeTelling(ctx context.Context, box ident.BoxID, c call) (reply, error) {
+	if c.Admit != nil {
+		telling := c
+		telling.Reads = h.cfg.Reads()
+		if r, err := h.exchange(ctx, box, telling); err == nil {
+			return r, nil
+		}
+	}
+	return h.exchange(ctx, box, c)
 }
 
 // exchange makes one call.

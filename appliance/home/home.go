@@ -59,8 +59,9 @@ type Config struct {
 	Dir    string // where it is kept which side was picked
 	Host   Host
 	Node   Node
-	Ahead  func(*roster.State)                        // told of a roster that the directory here will have
-	Admit  func(context.Context, roster.Change) error // has the circle decide who is let in
+	Ahead  func(*roster.State)                                // told of a roster that the directory here will have
+	Admit  func(context.Context, roster.Change, uint64) error // has the circle decide about a box that reads a level
+	Reads  func() uint64                                      // the level of formats that this box is sure to read
 	Logger *slog.Logger
 	Every  time.Duration    // between two tries; 0: 5 seconds
 	Now    func() time.Time // nil: time.Now
@@ -84,6 +85,8 @@ type Return struct {
 	Name   string
 	House  string
 	Since  time.Time
+	TooOld bool // it does not read what the circle keeps by now, and is to be updated first
+	reads  uint64
 	seen   time.Time
 	change roster.Change // signed by that box
 }
@@ -92,6 +95,7 @@ type Return struct {
 type Outcast struct {
 	Since      time.Time // when, by the clock of whoever said so
 	Box, House string    // that told, and where somebody has to say yes
+	TooOld     bool      // this box is to be updated before that
 }
 
 // New returns a Home that answers others at once, and looks for its own way while Run runs.
@@ -163,7 +167,7 @@ func (h *Home) LetIn(ctx context.Context, box ident.BoxID) error {
 	if !ok {
 		return ErrNotWaiting
 	}
-	if err := h.cfg.Admit(ctx, roster.AddSignature(r.change, h.cfg.Key)); err != nil {
+	if err := h.cfg.Admit(ctx, roster.AddSignature(r.change, h.cfg.Key), r.reads); err != nil {
 		return err
 	}
 	h.forget(box)

@@ -408,7 +408,7 @@ func TestABoxThatLeftDoesNotAskToComeHome(t *testing.T) {
 		t.Errorf("a box that knows: %v", err)
 	}
 	change := elm.admission(ash.roster(), self, ash.id()) // as a box of an older release asks
-	if err := ash.noteReturn(elm.id(), roster.Encode(change)); !errors.Is(err, errLeft) || len(ash.Returns()) > 0 {
+	if err := ash.noteReturn(elm.id(), roster.Encode(change), 1, false); !errors.Is(err, errLeft) || len(ash.Returns()) > 0 {
 		t.Errorf("%v, waiting: %+v", err, ash.Returns())
 	}
 }

@@ -33,6 +33,7 @@ type call struct {
 	Admit  []byte         `cbor:"4,keyasint,omitempty"` // roster.Change: an admission by this box, signed by the asker
 	Probe  bool           `cbor:"5,keyasint,omitempty"` // only whether the chains have parted there
 	Pick   *signedPick    `cbor:"6,keyasint,omitempty"` // what was picked of two sides, if something was
+	Reads  uint64         `cbor:"7,keyasint,omitempty"` // with Admit: the asker's level of formats; 0: the first
 }
 
 // reply answers it.
@@ -46,6 +47,7 @@ type reply struct {
 
 	Together bool        `cbor:"7,keyasint,omitempty"` // most of the circle is in touch with the box that answers
 	Pick     *signedPick `cbor:"8,keyasint,omitempty"` // what was picked of two sides, if something was
+	TooOld   bool        `cbor:"9,keyasint,omitempty"` // with Waiting, and only to who said what it reads
 }
 
 var errNotForThis = errors.New("of another circle, or of a box that never was in it")
@@ -71,6 +73,7 @@ func (h *Home) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 }
 
 func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
+	reads, tooOld := max(c.Reads, 1), false
 	err = h.cfg.Node.Directory(func(v directory.View) error {
 		mine := v.Roster()
 		if mine == nil || c.Circle != mine.Circle() {
@@ -80,6 +83,7 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 		if !known || box.Status == roster.StatusStolen {
 			return errNotForThis
 		}
+		tooOld = reads < v.Formats()
 		head, ok := mine.HeadAt(c.Len)
 		if !ok || head != c.Head {
 			r.Forked = true
@@ -105,7 +109,8 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 	r.Together, r.Pick = h.cfg.Node.TogetherWithout(from), h.picked()
 	h.hearPick(c.Pick)
 	if r.Replica == 0 && len(r.News) == 0 && len(c.Admit) > 0 {
-		if r.Waiting, err = true, h.noteReturn(from, c.Admit); err == nil && h.mayReturn() {
+		r.Waiting, r.TooOld = true, tooOld && c.Reads > 0
+		if err = h.noteReturn(from, c.Admit, reads, tooOld); err == nil && !tooOld && h.mayReturn() {
 			ctx, end := context.WithTimeout(context.Background(), callFor)
 			defer end()
 			err = h.LetIn(ctx, from)
@@ -129,7 +134,7 @@ func place(v directory.View, box ident.BoxID) (id ident.ReplicaID, boxes []ident
 }
 
 // noteReturn remembers a box that asks to come home, if its admission could stand.
-func (h *Home) noteReturn(from ident.BoxID, encoded []byte) error {
+func (h *Home) noteReturn(from ident.BoxID, encoded []byte, reads uint64, tooOld bool) error {
 	change, err := roster.Decode(encoded)
 	if err != nil {
 		return err
@@ -160,6 +165,6 @@ func (h *Home) noteReturn(from ident.BoxID, encoded []byte) error {
 		known.Since = now
 		h.log.Info("a box asks to come home", "box", from.Short())
 	}
-	h.returns[from] = Return{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, seen: now, change: change}
+	h.returns[from] = Return{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, TooOld: tooOld, reads: reads, seen: now, change: change}
 	return nil
 }

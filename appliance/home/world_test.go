@@ -28,6 +28,7 @@ type box struct {
 	machine     directory.Machine
 	state       *kv.Layer // nil: in no circle
 	index       uint64
+	reads       uint64 // 0: it does not say
 	apart       bool
 	alone       bool // nobody but who asks is in touch
 	*Home
@@ -128,8 +129,12 @@ func (w *world) box(n byte, name string) *box {
 	b.Home = New(Config{
 		Key: b.key, Host: port{w, b.key.BoxID()}, Node: b, Dir: w.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Ahead: func(r *roster.State) { b.ahead = r },
-		Admit: func(ctx context.Context, change roster.Change) error {
-			out, err := b.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change}})
+		Reads: func() uint64 { return b.reads },
+		Admit: func(ctx context.Context, change roster.Change, reads uint64) error {
+			if b.machine.View(b.state).Formats() < 2 {
+				reads = 0
+			}
+			out, err := b.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: reads}})
 			if err == nil && out.Code != directory.Done {
 				err = errors.New(string(out.Code))
 			}

@@ -10,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
@@ -55,6 +56,8 @@ type Facts struct {
 	Parted *Parted
 	// Returns are boxes that were given up and ask here to come home.
 	Returns []Return
+	// Tickets are the invites for boxes that were made here.
+	Tickets []pair.Issued
 	// Near are the boxes that this one reaches on its own network.
 	Near []ident.BoxID
 	// Past is how spaces were kept until now.
@@ -65,6 +68,7 @@ type Facts struct {
 type Outcast struct {
 	Since      time.Time
 	Box, House string // where somebody can let it in again
+	TooOld     bool   // this box is to be updated before that
 }
 
 // Parted is two sides of a circle that each went on alone.
@@ -78,6 +82,7 @@ type Parted struct {
 type Return struct {
 	Box, House string
 	Since      time.Time
+	TooOld     bool // it is to be updated before it comes home
 }
 
 // Circle is what the directory says, without what is secret.
@@ -107,6 +112,8 @@ type BoxFacts struct {
 	House  ident.HouseID
 	Keeper string // full name, or login name
 	Given  int64  // bytes for the circle; 0: no limit
+	Reads  uint64 // the level of formats that it has told; 0: none yet
+	Behind bool   // it keeps the circle from a level that another box reads
 	// Elsewhere are boxes that are near, and yet stand in another house by its keeper's word.
 	Elsewhere []ident.BoxID
 }
@@ -161,10 +168,11 @@ func ReadCircle(v directory.View) (Circle, error) {
 	for _, h := range r.Houses() {
 		c.Houses = append(c.Houses, HouseFacts{h.ID, h.Name})
 	}
-	names := account.Called(v.Accounts())
+	names, old := account.Called(v.Accounts()), oldBoxes(v)
 	for _, b := range r.Members() {
 		c.Boxes = append(c.Boxes, BoxFacts{
 			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], Given: v.BoxSettings(b.ID).Given, Elsewhere: v.BoxSettings(b.ID).Elsewhere,
+			Reads: v.BoxSettings(b.ID).Reads, Behind: slices.Contains(old, b.ID),
 		})
 	}
 	for _, s := range v.Spaces() {

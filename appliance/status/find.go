@@ -347,13 +347,19 @@ func findParted(picked bool) func(*scene) []finding {
 	}
 }
 
-func findReturned(s *scene) (list []finding) {
-	for _, r := range s.Returns {
-		f := about("box", r.Box, "house", r.House, "since", s.Words.When(r.Since, s.Now))
-		f.since = r.Since
-		list = append(list, f)
+// findReturned tells of boxes that ask to come home: those that can, or those that are too old.
+func findReturned(tooOld bool) func(*scene) []finding {
+	return func(s *scene) (list []finding) {
+		for _, r := range s.Returns {
+			if r.TooOld != tooOld {
+				continue
+			}
+			f := about("box", r.Box, "house", r.House, "since", s.Words.When(r.Since, s.Now))
+			f.since = r.Since
+			list = append(list, f)
+		}
+		return list
 	}
-	return list
 }
 
 // Neighbours are the boxes that this one reaches on its own network, though they are

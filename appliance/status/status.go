@@ -16,6 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/pair"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
 )
@@ -58,6 +59,8 @@ type Config struct {
 	// Home tells whether this box was given up, which boxes that were ask to come home, and
 	// whether another side went on alone, too; nil: none of it.
 	Home func() (*Outcast, []Return, *Parted)
+	// Tickets are the invites for boxes that were made here; nil: none.
+	Tickets func() []pair.Issued
 	// Near are the boxes that are reached on this box's own network; nil: none are.
 	Near func() []ident.BoxID
 
@@ -208,6 +211,9 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	if w.cfg.Home != nil {
 		f.Outcast, f.Returns, f.Parted = w.cfg.Home()
+	}
+	if w.cfg.Tickets != nil {
+		f.Tickets = w.cfg.Tickets()
 	}
 	if w.cfg.Near != nil {
 		f.Near = w.cfg.Near()

@@ -3,6 +3,7 @@ package status
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -193,6 +194,7 @@ func faultScenes() map[Code]Facts {
 	full, low, clock, gone, outside, unchecked := whole(3), whole(3), whole(3), whole(3), away(whole(3), 3), whole(3)
 	unchecked.Boxes[1].Care.Scrub.Last.Ended = noon.Add(-50 * 24 * time.Hour).UnixMilli()
 	f[CodeUnchecked] = unchecked
+	maps.Copy(f, oldScenes())
 	drilled := whole(3)
 	drilled.Circle.Drill = lastDrill([]directory.Entry{{What: whatDrill, Time: noon.Add(-3 * time.Hour).UnixMilli(), About: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
 	f[CodeDrill] = drilled

@@ -41,6 +41,13 @@ const (
 	CodeSameHouse      Code = "same-house"
 	CodeStolen         Code = "box-stolen"
 
+	// Boxes with an older redhen.
+	CodeOldBox    Code = "old-box"
+	CodeOldHere   Code = "old-here"
+	CodeOldReturn Code = "old-is-back"
+	CodeOldJoiner Code = "old-joiner"
+	CodeOldGift   Code = "old-gift"
+
 	// The machine that the box runs on.
 	CodeDiskReadOnly Code = "disk-read-only"
 	CodeDiskWorn     Code = "disk-worn"
@@ -74,7 +81,10 @@ func dangers() []row {
 func cares() []row {
 	return []row{
 		{code: CodePicked, weight: Care, find: findParted(true)},
-		{code: CodeReturned, weight: Care, find: findReturned},
+		{code: CodeReturned, weight: Care, find: findReturned(false)},
+		{code: CodeOldHere, weight: Care, find: findOldHere},
+		{code: CodeOldReturn, weight: Care, find: findReturned(true)},
+		{code: CodeOldGift, weight: Care, find: findOutdated(true)},
 		{code: CodeJournalDamaged, weight: Care, find: findUnsent},
 		{code: CodeListRotten, weight: Care, find: findTroubles(isListRotten)},
 		{code: CodeLogWaits, weight: Care, find: findLogLost(true)},
@@ -102,6 +112,8 @@ func notes() []row {
 	return []row{
 		{code: CodeStolen, weight: Note, find: findStolen},
 		{code: CodeSameHouse, weight: Note, find: findSameHouse},
+		{code: CodeOldJoiner, weight: Note, find: findOutdated(false)},
+		{code: CodeOldBox, weight: Note, find: findOldBoxes},
 		{code: CodeFewHouses, weight: Note, find: findFewHouses},
 		{code: CodeMended, weight: Note, find: findMended},
 		{code: CodeListMended, weight: Note, find: findMendedLists},

@@ -43,6 +43,9 @@ type Friends struct {
 	Open func(ctx context.Context, box ident.BoxID) (p2p.Stream, error)
 	// Pinned says that the keeper decides about each update.
 	Pinned func() bool
+	// Needed says that the circle has no use for what runs here: then the box looks more often,
+	// and does not wait for the canary. nil: never.
+	Needed func() bool
 	Canary time.Duration // 0: Canary
 	Every  time.Duration // between two looks; 0: 10 minutes
 	Now    func() time.Time
@@ -50,13 +53,14 @@ type Friends struct {
 
 // Serve answers a friend's box that asks for a release.
 func (u *Updater) Serve(_ context.Context, _ ident.BoxID, s p2p.Stream) {
-	if err := u.serve(s); err != nil {
+	if err := u.Give(s); err != nil {
 		u.cfg.Log.Debug("a friend asks for a release", "err", err)
 		s.Reset()
 	}
 }
 
-func (u *Updater) serve(s p2p.Stream) error {
+// Give answers one question for a release, on a stream of any protocol.
+func (u *Updater) Give(s p2p.Stream) error {
 	var a ask
 	if err := s.SetDeadline(time.Now().Add(askFor)); err != nil {
 		return err
@@ -164,18 +168,40 @@ func (u *Updater) Follow(ctx context.Context, f Friends) error {
 		f.Now = time.Now
 	}
 	for {
-		if box, o, ok := u.best(ctx, f); ok {
+		box, o, ok := u.best(ctx, f)
+		if ok {
 			if err := u.fetch(ctx, f, box, o); err != nil {
 				u.cfg.Log.Warn("update from a friend", "box", box.Short(), "release", o.Release, "err", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !f.pause(ctx, ok) {
 			return nil
-		case <-time.After(f.Every):
 		}
 	}
 }
+
+// soon is the pause between two looks for a release that is needed.
+const soon = 3 * time.Second
+
+// pause waits for the next look, and reports whether ctx still holds. After a release was
+// fetched it takes its whole time: what failed is not to fill the line.
+func (f Friends) pause(ctx context.Context, fetched bool) bool {
+	next := time.After(f.Every)
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-next:
+			return true
+		case <-time.After(soon):
+			if !fetched && f.needed() {
+				return true
+			}
+		}
+	}
+}
+
+func (f Friends) needed() bool { return f.Needed != nil && f.Needed() }
 
 // best finds the newest release that may be taken now.
 func (u *Updater) best(ctx context.Context, f Friends) (from ident.BoxID, best Offer, ok bool) {
@@ -187,7 +213,7 @@ func (u *Updater) best(ctx context.Context, f Friends) (from ident.BoxID, best O
 	for _, box := range f.InReach() {
 		o, err := exchange(ctx, f, box, ask{}, nil)
 		age := now.Sub(time.UnixMilli(o.Since))
-		if err != nil || o.Board != u.cfg.Running.Board || o.Number <= max(u.cfg.Running.Number, best.Number) || n.refuses(o.Number, now) || age < f.Canary {
+		if err != nil || o.Board != u.cfg.Running.Board || o.Number <= max(u.cfg.Running.Number, best.Number) || n.refuses(o.Number, now) || age < f.Canary && !f.needed() {
 			continue
 		}
 		from, best, ok = box, o, true
@@ -200,6 +226,23 @@ func (u *Updater) fetch(ctx context.Context, f Friends, box ident.BoxID, want Of
 	_, err := exchange(ctx, f, box, ask{Send: true}, func(o Offer, r io.Reader) error {
 		if o.Number != want.Number {
 			return fmt.Errorf("it has release %d by now, and not %d", o.Number, want.Number)
+		}
+		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxUpload)), o.Since)
+		return err
+	})
+	return err
+}
+
+// errNoOffer says that a box has no release that this one would take.
+var errNoOffer = errors.New("no release is to be had there")
+
+// Take installs what Give has at the other end of a stream, at once: for a box that is in no
+// circle yet. As always, the signature counts, and not who sends it.
+func (u *Updater) Take(ctx context.Context, s p2p.Stream) error {
+	giver := Friends{Open: func(context.Context, ident.BoxID) (p2p.Stream, error) { return s, nil }}
+	_, err := exchange(ctx, giver, "", ask{Send: true}, func(o Offer, r io.Reader) error {
+		if o.Number == 0 || u.shelf.notes().refuses(o.Number, time.Now()) {
+			return errNoOffer
 		}
 		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxUpload)), o.Since)
 		return err

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -11,21 +12,25 @@ import (
 // caller is a box that asks to join.
 type caller struct {
 	pair.Pending
-	Keeper string // what friends call whose box it is
+	Keeper string        // what friends call whose box it is
+	Old    *status.Fault // instead of all that: it came, and was too old
 }
 
-// callers are the boxes that wait.
+// callers are the boxes that wait, and those that were too old to.
 func (q *request) callers() (list []caller, err error) {
+	for _, f := range status.Outdated(q.Words, q.cfg.Desk.Tickets()) {
+		list = append(list, caller{Old: &f})
+	}
 	waiting := q.cfg.Desk.Pending()
 	if len(waiting) == 0 {
-		return nil, nil
+		return list, nil
 	}
 	accounts, err := q.cfg.Circle.Accounts()
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range waiting {
-		list = append(list, caller{p, nameOf(p, accounts)})
+		list = append(list, caller{Pending: p, Keeper: nameOf(p, accounts)})
 	}
 	return list, nil
 }

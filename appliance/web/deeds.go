@@ -21,6 +21,9 @@ func (q *request) deeds(r status.Report) (list []deed) {
 			list = append(list, deed{q.Say("home.waiting"), q.Say("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName), "/invite/box", q.Say("home.waiting.link")})
 		}
 		for _, b := range q.cfg.Returns.Returns() {
+			if b.TooOld {
+				continue // nothing to answer yet; the report tells of it
+			}
 			list = append(list, deed{q.Say("returns.head", "box", b.Name), q.Say("returns.text", "box", b.Name, "house", b.House), "/circle/home", q.Say("home.waiting.link")})
 		}
 	}

@@ -45,6 +45,7 @@ type shownTicket struct {
 	ID, Link, Text, Until string
 	QR                    template.HTML // empty for a line
 	Message               string        // what is sent: a sentence with the line in it
+	Image                 string        // which redhen the new box is to have; empty: any
 }
 
 // lineLife is how long a line holds: it is read later than a code, and the box has to be
@@ -63,7 +64,7 @@ func (q *request) inviteBox() error {
 	if err != nil {
 		return err
 	}
-	shown := shownTicket{ID: t.ID(), Link: t.Link(), Text: t.Text(), Until: q.When(q.cfg.Now().Add(life))}
+	shown := shownTicket{ID: t.ID(), Link: t.Link(), Text: t.Text(), Until: q.When(q.cfg.Now().Add(life)), Image: q.cfg.Image(q.Words)}
 	if there {
 		err = q.asLine(t, &shown)
 	} else {
@@ -101,6 +102,9 @@ func (q *request) asLine(t ticket.Ticket, s *shownTicket) error {
 	b := q.ThisBox()
 	s.Link = t.LinkFrom(ticket.From{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
 	s.Message = q.Say("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "link", s.Link)
+	if s.Image != "" {
+		s.Message += "\n\n" + s.Image
+	}
 	return nil
 }
 

@@ -208,6 +208,8 @@ type Config struct {
 	// Names are the host names of this box, such as "mill-lane.local", the best one
 	// first; redhen.local, localhost and all IP addresses are names of every box.
 	Names func() []string
+	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
+	Image func(*words.Words) string
 	// Found are the disks that a fresh box may go on with; nil: there can be none.
 	Found FoundDisks
 	// Wifi is the radio of the box; nil: somebody else looks after it.
@@ -231,6 +233,9 @@ func (c *Config) validate() error {
 	}
 	if c.Names == nil {
 		c.Names = func() []string { return nil }
+	}
+	if c.Image == nil {
+		c.Image = func(*words.Words) string { return "" }
 	}
 	if c.Near == nil {
 		c.Near = func() []ident.BoxID { return nil }
@@ -376,7 +381,7 @@ func (s *Server) routes() {
 	s.member("POST /box", deciding((*request).wishes))
 	s.member("POST /box/names", deciding((*request).rename))
 	s.noun((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
-	s.noun((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery}).Routes())
+	s.noun((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	if s.cfg.Naming != nil {
 		s.noun((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
 	}

@@ -133,6 +133,9 @@ func tellGift(w io.Writer, f giftFlags, g api.Gift) {
 	} else {
 		fmt.Fprintf(w, "The settings of %s are in %s: put that file onto the card of the box as redhen.toml.\n", f.order.Box, f.out)
 	}
+	if g.Image != "" {
+		fmt.Fprintln(w, g.Image)
+	}
 	fmt.Fprintf(w, "It must be plugged in by %s. Code for whoever it is for, on paper:\n\n    %s\n\n", g.Expires.Format("2 January"), g.Code)
 	if f.card != "" {
 		fmt.Fprintf(w, "The gift card to print is %s.\n", f.card)

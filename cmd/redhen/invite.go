@@ -74,6 +74,9 @@ func tellTicket(w io.Writer, t api.Ticket, waived bool) {
 		fmt.Fprintln(w, code.Terminal())
 	}
 	fmt.Fprintf(w, "Ticket:  %s\nLink:    %s\nID:      %s\nIt is for one box, and good until %s.\n", t.Text, t.Link, t.ID, t.Expires.Format("15:04 on 2 January"))
+	if t.Image != "" {
+		fmt.Fprintln(w, t.Image)
+	}
 	if waived {
 		fmt.Fprintln(w, "Whoever has it gets in without being asked: give it to the right person only.")
 		return
@@ -112,6 +115,10 @@ func (a *app) showPending(ctx context.Context) error {
 			fmt.Fprintln(w, "Nobody waits to be let in.")
 		}
 		for _, b := range inv.Waiting {
+			if b.TooOld {
+				fmt.Fprintf(w, "%s at %s was given up, and is back with all it has. It is too old to come home: redhen status says what to do.\n\n", b.Box, b.House)
+				continue
+			}
 			if b.Back {
 				fmt.Fprintf(w, "%s at %s was given up, and is back since %s with all it has. Let it come home with redhen invite --approve %s.\n\n", b.Box, b.House, b.Since.Format("15:04"), b.Box)
 				continue
@@ -137,5 +144,6 @@ func (a *app) showPending(ctx context.Context) error {
 				fmt.Fprintf(w, "%s is open until %s (ID %s).\n", what, t.Expires.Format("15:04 on 2 January"), t.ID)
 			}
 		}
+		tellFaults(w, inv.Outdated)
 	})
 }

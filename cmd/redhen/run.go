@@ -152,7 +152,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	return a.serve(ctx, cfg, f)
 }
 
-// serve runs the box in this process, once more whenever it begins anew.
+// serve runs the box in this process, once more whenever it begins anew, or finds itself too old.
 func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error {
 	for told := false; ; {
 		box, err := appliance.Open(cfg)
@@ -168,7 +168,7 @@ func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error
 				return err
 			}
 		}
-		if err := box.Run(ctx); !errors.Is(err, raftnode.ErrAnew) {
+		if err := box.Run(ctx); !errors.Is(err, raftnode.ErrAnew) && !errors.Is(err, appliance.ErrTooOld) {
 			return restarted(err, cfg.Update)
 		}
 	}

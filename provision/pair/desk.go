@@ -33,7 +33,7 @@ var (
 	ErrNoTicket = errors.New("no such open ticket")
 )
 
-// Config says what a Desk works with. All but Dir, Door and Logger are needed.
+// Config says what a Desk works with. Host, Key, Circle and Admit are needed.
 type Config struct {
 	Host *p2p.Host
 	Key  ident.Key // of this box: it signs admissions
@@ -51,6 +51,11 @@ type Config struct {
 	// Guide says how the circle looks to who brings a box under the login name, which
 	// may be any text; nil = joiners are told nothing, and only new keepers join.
 	Guide func(login string) Guide
+
+	// Level returns the level of formats that a joiner must read; nil = 1.
+	Level func() uint64
+	// Release hands the release of this box to Joiner.Renew; nil = it has none.
+	Release func(p2p.Stream) error
 
 	Logger *slog.Logger // nil = none
 }
@@ -71,11 +76,12 @@ type Desk struct {
 	cfg Config
 	log *slog.Logger
 
-	mu      sync.Mutex
-	book    *book
-	pending map[ident.BoxID]*visit
-	streams int
-	changed chan struct{}
+	mu       sync.Mutex
+	book     *book
+	pending  map[ident.BoxID]*visit
+	outdated map[string]*Outdated // by ticket
+	streams  int
+	changed  chan struct{}
 }
 
 // visit is a joiner that has proved to know the secret.
@@ -100,11 +106,14 @@ func New(cfg Config) (*Desk, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Level == nil {
+		cfg.Level = func() uint64 { return 1 }
+	}
 	b, err := openBook(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
-	d := &Desk{cfg: cfg, log: cfg.Logger, book: b, pending: map[ident.BoxID]*visit{}, changed: make(chan struct{})}
+	d := &Desk{cfg: cfg, log: cfg.Logger, book: b, pending: map[ident.BoxID]*visit{}, outdated: map[string]*Outdated{}, changed: make(chan struct{})}
 	d.setDoor()
 	cfg.Host.Handle(Protocol, p2p.Anyone, d.serve)
 	return d, nil

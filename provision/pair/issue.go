@@ -49,7 +49,7 @@ func (d *Desk) Tickets() []Issued {
 	defer d.mu.Unlock()
 	var out []Issued
 	for _, s := range sorted(d.book.tickets) {
-		out = append(out, s.issued())
+		out = append(out, s.issued(d.outdatedOf(s)))
 	}
 	return out
 }

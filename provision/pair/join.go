@@ -38,10 +38,17 @@ type Joiner struct {
 	// error is what Join returns. nil: the application is complete.
 	Fit func(context.Context, Guide, Application) (Application, ident.Key, error)
 
+	// Reads is the level of formats that this box reads, and will not go back from; 0 = 1.
+	Reads uint64
+	// Renew installs the release that the inviter hands to a gift that is too old, and has the
+	// box restart. nil: it takes none.
+	Renew func(context.Context, p2p.Stream) error
+
 	Progress func(Progress) // called from Join; nil = nobody looks
 	Logger   *slog.Logger   // nil = none
 
-	reached bool // the inviter answered at the last try
+	reached  bool // the inviter answered at the last try
+	renewals int  // tries of Renew since it waited last
 }
 
 // Way is a box with its addresses: the inviter itself, or a member that relays to it.
@@ -60,6 +67,7 @@ const (
 	Connecting Stage = iota // to the inviter's box
 	Waiting                 // for the inviter's yes
 	Admitted                // the welcome has come
+	Renewing                // it gets the inviter's release, and begins anew with that
 )
 
 // Progress is what a joiner's page shows.
@@ -199,7 +207,11 @@ func (j *Joiner) try(ctx context.Context, target p2p.Target) (Welcome, error) {
 	if err != nil {
 		return Welcome{}, err
 	}
+	if r.Release {
+		return Welcome{}, j.renew(ctx, s, c)
+	}
 	if r.Waiting {
+		j.renewals = 0
 		j.Progress(Progress{
 			Stage: Waiting, CircleName: c.Name, Inviter: c.Box, Guide: g,
 			Words: wordsFor(proofKey(j.Ticket.Secret), j.Ticket.Inviter, j.Host.Self()),
@@ -238,6 +250,7 @@ func (j *Joiner) apply(ctx context.Context, s p2p.Stream) (c challenge, g Guide,
 		}
 		s.SetDeadline(time.Now().Add(patience)) // a slow board has hashed a password
 	}
+	app.Extra = j.program()
 	if app.Gift {
 		app.Keeper, app.KeeperKey = c.Keeper, c.KeeperKey
 	}

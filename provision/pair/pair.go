@@ -10,6 +10,8 @@
 //	inviter → waiting    both sides show the same words
 //	inviter → welcome    after a person approved: the roster, and where the others are
 //
+// A joiner that does not read the circle's level of formats gets no welcome: see level.go.
+//
 // The connection is authenticated by both boxes' keys already, so a proof is an
 // HMAC over those keys and is worth nothing between any other two. A broken
 // connection begins anew at hello; nothing is used up before the welcome.
@@ -60,7 +62,7 @@ type Application struct {
 	KeeperKey  ed25519.PublicKey `cbor:"5,keyasint"`
 	KeeperName string            `cbor:"6,keyasint,omitempty"`
 	Account    []byte            `cbor:"7,keyasint,omitempty"` // the appliance's record of a new keeper; opaque here; empty = an account of the circle
-	Extra      []byte            `cbor:"8,keyasint,omitempty"` // opaque here
+	Extra      []byte            `cbor:"8,keyasint,omitempty"` // of its program, see Reads; set by Join
 	Time       int64             `cbor:"9,keyasint,omitempty"` // milliseconds since 1970 by the joiner's clock; set by Join
 
 	// Gift says that the box is one, and that whoever keeps the inviter's box keeps it
@@ -120,6 +122,7 @@ type reply struct {
 	Waiting   bool         `cbor:"3,keyasint,omitempty"`
 	Welcome   *welcomeHead `cbor:"4,keyasint,omitempty"`
 	Guide     *Guide       `cbor:"5,keyasint,omitempty"`
+	Release   bool         `cbor:"6,keyasint,omitempty"` // the stream now serves to hand one on; only to who wants it
 }
 
 // welcomeHead is followed by frames of encoded changes until Changes have come.

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +41,7 @@ type world struct {
 	chain    []roster.Change
 	boxes    []*member
 	admits   int
+	level    atomic.Uint64
 	troubled error // what Admit answers, if not nil
 	guide    func(login string) Guide
 }
@@ -99,6 +101,7 @@ func (w *world) start(m *member) *member {
 	h.Handle(echoProtocol, p2p.Members, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
 	m.desk, err = New(Config{
 		Host: h, Key: m.key, Dir: m.dirs[1], Circle: w.now, Admit: w.admit, Guide: w.guide,
+		Level: w.level.Load, Release: handOn,
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
 	})
 	if err != nil {
@@ -130,6 +133,9 @@ func (w *world) admit(_ context.Context, a Application, c roster.Change) (Welcom
 	if err != nil {
 		return Welcome{}, err
 	}
+	if a.Reads() < w.level.Load() {
+		return Welcome{}, &Refusal{TooOld}
+	}
 	body, err := c.AdmitBody()
 	if err != nil {
 		return Welcome{}, err
@@ -140,17 +146,19 @@ func (w *world) admit(_ context.Context, a Application, c roster.Change) (Welcom
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Welcome{Roster: slices.Clone(w.chain), Replica: 7, Extra: append([]byte("welcome "), a.Extra...)}, nil
+	return Welcome{Roster: slices.Clone(w.chain), Replica: 7, Extra: append([]byte("welcome "), a.Account...)}, nil
 }
 
 // joiner is a box outside the circle.
 type joiner struct {
 	*p2ptest.Box
-	spot *p2ptest.Spot
-	key  ident.Key
-	dir  string
-	app  Application
-	fit  func(context.Context, Guide, Application) (Application, ident.Key, error)
+	spot  *p2ptest.Spot
+	key   ident.Key
+	dir   string
+	app   Application
+	reads uint64
+	renew func(context.Context, p2p.Stream) error
+	fit   func(context.Context, Guide, Application) (Application, ident.Key, error)
 
 	mu       sync.Mutex
 	progress []Progress
@@ -160,7 +168,7 @@ func newJoiner(t testing.TB, at *p2ptest.Spot, seed byte, name string) *joiner {
 	t.Helper()
 	j := &joiner{key: testKey(t, seed), spot: at, dir: t.TempDir(), app: Application{
 		BoxName: name, HouseName: name + " Lane", Keeper: ident.NewAccountID(),
-		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", Account: []byte("sealed"), Extra: []byte("hello"),
+		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", Account: []byte("sealed"),
 	}}
 	j.start(t)
 	return j
@@ -186,7 +194,7 @@ func (j *joiner) join(ctx context.Context, t ticket.Ticket) chan result {
 	out := make(chan result, 1)
 	host := j.Host
 	go func() {
-		w, err := Join(ctx, Joiner{Host: host, Key: j.key, Ticket: t, Application: j.app, Fit: j.fit, Progress: j.see})
+		w, err := Join(ctx, Joiner{Host: host, Key: j.key, Ticket: t, Application: j.app, Fit: j.fit, Reads: j.reads, Renew: j.renew, Progress: j.see})
 		out <- result{w, err}
 	}()
 	return out
@@ -302,7 +310,7 @@ func TestABoxJoins(t *testing.T) {
 		}
 		r := <-done
 		j.settle(t, w, r)
-		if r.welcome.Replica != 7 || string(r.welcome.Extra) != "welcome hello" || r.welcome.CircleName != "Henhouse" ||
+		if r.welcome.Replica != 7 || string(r.welcome.Extra) != "welcome sealed" || r.welcome.CircleName != "Henhouse" ||
 			len(r.welcome.Addrs[m.Self()]) == 0 {
 			t.Errorf("welcome %+v", r.welcome)
 		}

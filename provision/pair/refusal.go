@@ -26,6 +26,7 @@ const (
 	Barred      Code = 14 // marked as stolen
 	Busy        Code = 15 // too many at once
 	BadKeeper   Code = 16 // the keeper and the key do not belong together
+	TooOld      Code = 17 // it does not read what the circle keeps; a box of level 1 tells that as Garbage
 )
 
 // Refusal is an error that a person can read. What it says is final for this
@@ -69,6 +70,8 @@ func (r *Refusal) Sentence() string {
 		return "This box was reported as stolen and cannot join the circle. Nothing was changed."
 	case Busy:
 		return "Too many boxes are asking at once. Nothing was changed. Try again in a minute."
+	case TooOld:
+		return "The redhen on the new box is too old for this circle. Nothing was changed, and the invite is not used up. Put the newest redhen on that box, and try again."
 	case BadKeeper:
 		return "The keeper's key does not belong to that account of the circle. Nothing was changed. Log in to it and try again."
 	}

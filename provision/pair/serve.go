@@ -60,7 +60,20 @@ func (d *Desk) talk(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 	if err != nil {
 		return err
 	}
-	if t.Waived || admitted(state, t, from) {
+	if v.Application.Reads() < d.cfg.Level() {
+		return d.tooOld(ctx, v, s)
+	}
+	d.noteOutdated(t.ID, nil)
+	err = d.letIn(ctx, v, t.Waived || admitted(state, t, from), s)
+	if r := refused(err); r != nil && r.Code == TooOld {
+		return errAgain // the level rose meanwhile
+	}
+	return err
+}
+
+// letIn welcomes a joiner, at once or after a person's yes.
+func (d *Desk) letIn(ctx context.Context, v *visit, atOnce bool, s p2p.Stream) error {
+	if atOnce {
 		w, err := d.admit(ctx, v)
 		if err != nil {
 			return err

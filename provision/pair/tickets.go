@@ -35,14 +35,15 @@ const (
 
 // Issued is a ticket that this box made.
 type Issued struct {
-	ID      string
-	Made    time.Time
-	Expires time.Time
-	State   TicketState
-	Box     ident.BoxID // that used it; while Open, that the circle was asked to let in
-	Wrong   int         // wrong proofs so far
-	Waived  bool        // nobody is asked
-	Gift    string      // whom the box is for, empty: no gift
+	ID       string
+	Made     time.Time
+	Expires  time.Time
+	State    TicketState
+	Box      ident.BoxID // that used it; while Open, that the circle was asked to let in
+	Wrong    int         // wrong proofs so far
+	Waived   bool        // nobody is asked
+	Gift     string      // whom the box is for, empty: no gift
+	Outdated *Outdated   // that came with it lately, since this box started; nil: none. Not to be changed.
 }
 
 // stored is a ticket as the Desk keeps it: without the secret.
@@ -71,8 +72,8 @@ func (s stored) end() int64 {
 	return s.Expires
 }
 
-func (s stored) issued() Issued {
-	return Issued{s.ID, time.UnixMilli(s.Made), time.UnixMilli(s.Expires), s.State, s.Box, s.Wrong, s.Waived, s.Gift}
+func (s stored) issued(o *Outdated) Issued {
+	return Issued{s.ID, time.UnixMilli(s.Made), time.UnixMilli(s.Expires), s.State, s.Box, s.Wrong, s.Waived, s.Gift, o}
 }
 
 // book keeps tickets in memory and in one file. The Desk's lock guards it.

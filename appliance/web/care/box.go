@@ -25,10 +25,11 @@ type boxBody struct {
 	Which     string // which form has something wrong, by what it is about
 	Unsent    string // what became of damaged notes; empty: there is none
 	Scrub     scrubNow
-	Release   string // that runs; empty: this box does not update itself
-	File      string // the name of update files for this kind of box
-	Pinned    bool   // it takes nothing from friends
-	Postponed string // until when it takes nothing from friends; empty: it does
+	Release   string         // that runs; empty: this box does not update itself
+	File      string         // the name of update files for this kind of box
+	Pinned    bool           // it takes nothing from friends
+	Postponed string         // until when it takes nothing from friends; empty: it does
+	Old       []status.Fault // the boxes that keep the circle from what is new
 	Strangers status.Strangers
 	Key       string // of the circle, for a rented relay
 	Rented    string // the relays that are used, a line for each
@@ -63,6 +64,11 @@ func (p *Pages) showBox(q *page.Request, f *page.Form, which string) error {
 	body.Scrub, _ = p.scrubNow(q)
 	if c := lastCheck(r, q); c != nil && body.Scrub.Last == "" {
 		body.Scrub.Last = c.Words
+	}
+	for _, fault := range r.Faults {
+		if fault.Code == status.CodeOldBox {
+			body.Old = append(body.Old, fault)
+		}
 	}
 	if p.Updates != nil {
 		body.Release, body.File = p.Updates.Running().Release, p.Updates.Running().Board.File(".update")

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/giftcard"
 	"redhen/appliance/web/page"
+	"redhen/appliance/words"
 	"redhen/images/flash"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -44,7 +45,8 @@ type Desk interface {
 type Pages struct {
 	Giver  Giver
 	Desk   Desk
-	Bakery Bakery // nil: this box writes no cards
+	Bakery Bakery                    // nil: this box writes no cards
+	Image  func(*words.Words) string // which redhen the new box is to have; empty: any
 
 	bake page.Errand[baking]
 }
@@ -192,6 +194,7 @@ type presentBody struct {
 	present
 	ID    string
 	Error string // of the file for Imager
+	Image string
 	Cards []flash.Target
 	Bake  bakeNow
 	Wrong string // of the card that was chosen
@@ -209,6 +212,7 @@ func (p *Pages) showPresent(q *page.Request, wrong string) error {
 
 // presentOf adds what this box can do for it.
 func (p *Pages) presentOf(q *page.Request, b presentBody) page.Page {
+	b.Image = p.Image(q.Words)
 	if p.Bakery != nil && q.KeepsThis() {
 		for _, c := range p.Bakery.Cards() {
 			if c.Sure {

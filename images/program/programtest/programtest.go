@@ -44,8 +44,13 @@ func Stamped(t testing.TB, number uint64, code []byte) []byte {
 // Update is the signed update file of the release of a number, whose root has a program.
 func Update(t testing.TB, number uint64, stamped []byte) []byte {
 	t.Helper()
-	s := Stamp(number)
-	h := bundle.Header{Board: s.Board, Release: s.Release, Number: number, Level: s.Level, Lines: bundle.Lines{UEFIA: "a", UEFIB: "b"}}
+	return UpdateOf(t, Stamp(number), stamped)
+}
+
+// UpdateOf is Update for any stamp.
+func UpdateOf(t testing.TB, s program.Stamp, stamped []byte) []byte {
+	t.Helper()
+	h := bundle.Header{Board: s.Board, Release: s.Release, Number: s.Number, Level: s.Level, Lines: bundle.Lines{UEFIA: "a", UEFIB: "b"}}
 	files := map[string][]byte{bundle.RootName: root(t, stamped), bundle.BootDir + layout.KernelName: []byte("kernel")}
 	for name, b := range files {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(b)), Sum: sha256.Sum256(b)})
