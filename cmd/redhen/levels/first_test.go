@@ -1,16 +1,9 @@
 package levels
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,43 +14,15 @@ import (
 	"redhen/provision/ticket"
 )
 
-// first is the release whose formats are level 1: boxes that have it may stay in circles for years.
-const first = "68d5f35"
-
-// buildFirst builds redhen as it was then, from git.
-func buildFirst(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	tree, program := filepath.Join(dir, "tree.tar"), filepath.Join(dir, "redhen")
-	fetch := exec.Command("git", "archive", "-o", tree, first)
-	fetch.Dir = filepath.Join("..", "..", "..")
-	if out, err := fetch.CombinedOutput(); err != nil {
-		t.Skipf("the release of level 1 is not at hand: %v\n%s", err, out)
-	}
-	if out, err := exec.Command("tar", "-xf", tree, "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("unpack: %v\n%s", err, out)
-	}
-	build := exec.Command("go", "build", "-o", program, "./cmd/redhen")
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	return program
-}
-
 // Rule: boxes with the first release and with this one are one circle, whoever of them invites,
 // lets in, names or writes; and a box that was upgraded can go back.
 func TestACircleWithTheFirstRelease(t *testing.T) {
-	if testing.Short() || raced {
-		t.Skip("two programs are built, and five boxes started: make levels")
-	}
-	old, now := buildFirst(t), build(t, "")
-	c := found(t, old)
+	slow(t)
+	old, now := buildFirst(t, "redhen"), build(t, "")
+	c := found(t, old, 3)
 	l := c.load()
-	if err := c.runs(0, now); err != nil {
-		t.Fatal(err)
-	}
-	c.safe()
+	c.runs(0, now)
+	c.safe(3)
 	c.names(0, "Straße 12")
 	c.names(1, "Oak Street")
 	invited := c.invites(0, 2, "Zoë Müller", "zoe")
@@ -65,28 +30,60 @@ func TestACircleWithTheFirstRelease(t *testing.T) {
 	c.grows(0, old)
 	c.grows(1, now)
 	c.until("all five houses know each other", func() bool {
-		return !slices.ContainsFunc(c.all(), func(b *child.Box) bool { r, err := b.Status(t.Context()); return err != nil || len(r.Houses) != 5 })
+		return !slices.ContainsFunc(c.boxes, func(b *child.Box) bool { r, err := b.Status(t.Context()); return err != nil || len(r.Houses) != 5 })
 	})
 	c.invites(3, 4, "Clara Dean", "clara")
-	before := l.count()
-	if err := c.runs(0, old); err != nil {
-		t.Fatalf("back to the first release: %v", err)
-	}
-	c.until("people write on", func() bool { return l.count() > before+20 })
-	kept := l.stop()
-	for _, b := range c.all() {
-		c.hasAll(b, kept)
+	c.runs(0, old)
+	l.goesOn(c.boxes[:3]...)
+	l.isAt(c.boxes...)
+	l.alike(1, c.boxes...)
+	for _, b := range c.boxes {
 		c.lets(b, invited)
-		said, err := os.ReadFile(b.Log)
-		if err != nil || bytes.Contains(said, []byte("panic:")) || bytes.Contains(said, []byte("level=ERROR")) {
-			t.Errorf("%s: %v\n%s", b.Dir, err, said)
-		}
 	}
-	t.Logf("%d files were written meanwhile, and are at all boxes", len(kept))
 }
 
-// all are the boxes of the circle, those that came later, too.
-func (c *circle) all() []*child.Box { return append(c.boxes[:], c.more...) }
+// Rule: a circle of level 2 lets no box with the first release in. Whoever invited it reads why,
+// whoever was given it reads nothing alarming, and the invite serves once the box is newer.
+func TestTheFirstReleaseStaysOutside(t *testing.T) {
+	slow(t)
+	old, now := buildFirst(t, "redhen"), build(t, "")
+	c := found(t, now, 1)
+	c.agree(2, c.boxes[0])
+	const image = "take the newest release"
+	c.prints(c.boxes[0], image, "invite", "box")
+	c.has(c.page(0, "/invite/box", url.Values{"friend": {"here"}}), image)
+	c.has(c.page(0, "/invite/box", url.Values{"friend": {"home"}}), image)
+	c.has(c.page(0, "/invite/gift", url.Values{"invitee": {"Dora"}, "house": {"Quay"}}), image)
+
+	invite, joiner, gift := c.invite(0), c.fresh(old), c.gift(old)
+	c.has(fmt.Sprint(c.join(joiner, invite.Text)), "Nothing was changed. Bring both up to date and try again.")
+	c.prints(c.boxes[gift], "Tell your friend that the box is plugged in.", "status")
+	for _, text := range []string{"House 1 wanted to join, but its redhen is too old", "The gift for House 2 is plugged in, but"} {
+		c.prints(c.boxes[0], text, "status")
+		c.prints(c.boxes[0], text, "invite", "--pending")
+		c.has(c.page(0, "/", nil), text)
+		c.has(c.page(0, "/invite/box", nil), text)
+	}
+	c.runs(joiner, now)
+	must(t, c.join(joiner, invite.Text))
+	c.runs(gift, now)
+	c.safe(3)
+	if said := c.page(0, "/", nil); strings.Contains(said, "too old") {
+		t.Errorf("they are still spoken of:\n%s", said)
+	}
+}
+
+// Rule: a box with this release comes home to one with the first.
+func TestANewBoxComesHomeToAnOldOne(t *testing.T) {
+	slow(t)
+	c := found(t, buildFirst(t, "redhen"), 2)
+	c.takesOver()
+	c.runs(1, build(t, ""))
+	c.writes(c.door(1, 1), "Maße")
+	must(t, c.asksHome(1, false).Approve(t.Context(), "box1"))
+	c.soon(func() error { return c.door(0, 1).shows("", files{"Maße": "Maße"}) })
+	c.agree(1, c.boxes...)
+}
 
 // names gives the house of a box another name, which all boxes tell.
 func (c *circle) names(i int, house string) {
@@ -94,7 +91,7 @@ func (c *circle) names(i int, house string) {
 	if err := c.boxes[i].Rename(c.t.Context(), api.Names{House: house}); err != nil {
 		c.t.Fatal(err)
 	}
-	for _, b := range c.all() {
+	for _, b := range c.boxes {
 		c.until(b.Dir+" tells of "+house, func() bool {
 			r, err := b.Status(c.t.Context())
 			return err == nil && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house })
@@ -105,7 +102,7 @@ func (c *circle) names(i int, house string) {
 // invites has a person invited at one box who accepts at the page of another; all let them in.
 func (c *circle) invites(at, accepts int, person, login string) string {
 	c.t.Helper()
-	all := c.all()
+	all := c.boxes
 	i, err := all[at].InviteAccount(c.t.Context(), api.PersonInvite{Login: login, FullName: person})
 	if err != nil {
 		c.t.Fatal(err)
@@ -116,13 +113,7 @@ func (c *circle) invites(at, accepts int, person, login string) string {
 		return err == nil && strings.Contains(said, "Welcome to Hens")
 	})
 	form := url.Values{"person": {person}, "login": {login}, "password": {password}}
-	send, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost, page, strings.NewReader(form.Encode()))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	send.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	send.Header.Set("Origin", all[accepts].URL()) // as a browser does
-	if said, err := read(http.DefaultClient.Do(send)); err != nil {
+	if said, err := post(http.DefaultClient, all[accepts].URL(), "/welcome/"+i.Code, form); err != nil {
 		c.t.Fatalf("%s accepts: %v\n%s", person, err, said)
 	}
 	for _, b := range all {
@@ -131,47 +122,16 @@ func (c *circle) invites(at, accepts int, person, login string) string {
 	return login
 }
 
-// read returns a page; one that says no is an error, too.
-func read(resp *http.Response, err error) (string, error) {
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = errors.New(resp.Status)
-	}
-	return string(b), err
-}
-
 // lets waits until a box lets somebody in.
 func (c *circle) lets(b *child.Box, login string) {
 	c.t.Helper()
-	c.until(b.Dir+" lets "+login+" in", func() bool {
-		code, _ := davAs(c.t.Context(), b.URL(), login, http.MethodGet, "nothing.txt", "")
-		return code == http.StatusNotFound
-	})
+	c.soon(func() error { return door{b.URL(), login}.shows("", files{"nothing.txt": ""}) })
 }
 
 // grows brings a box with a program into the circle, by the line that another sends.
 func (c *circle) grows(inviter int, program string) {
 	c.t.Helper()
-	ctx, end := context.WithTimeout(c.t.Context(), patience)
-	defer end()
-	n := len(c.all())
-	b, err := child.New(ctx, program, c.t.TempDir(), fmt.Sprint("box", n))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(b.Stop)
-	c.more = append(c.more, b)
-	invite, err := c.boxes[inviter].InviteBox(ctx, api.BoxInvite{Waived: true})
-	word, bad := ticket.Parse(invite.Text)
-	if err = errors.Join(err, bad); err == nil {
-		line := word.LinkFrom(ticket.From{Person: "Anna Brown", Circle: "Hens", House: "Straße 12"})
-		err = b.Join(ctx, api.Join{Ticket: line, House: fmt.Sprint("House ", n), Box: fmt.Sprint("box", n), Keeper: api.Keeper{Login: fmt.Sprint("keeper", n), Password: password}}, func(api.Step) {})
-	}
-	if err != nil {
-		c.t.Fatalf("%s invites a box with %s: %v", c.boxes[inviter].Program, program, err)
-	}
+	word, err := ticket.Parse(c.invite(inviter).Text)
+	must(c.t, err)
+	must(c.t, c.join(c.fresh(program), word.LinkFrom(ticket.From{Person: "Anna Brown", Circle: "Hens", House: "Straße 12"})))
 }

@@ -1,3 +1,3 @@
-// Package levels has only tests: a circle of real processes in which some boxes run the
-// release that is and some the one to come, and the way from one to the other and back.
+// Package levels has only tests: circles of real processes in which boxes run the first
+// release, the one that is and the one to come, and the ways from one to the other and back.
 package levels

@@ -1,0 +1,146 @@
+package levels
+
+import (
+	"bytes"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"redhen/cmd/redhen/child"
+	"redhen/images/program/programtest"
+)
+
+// first is the release whose formats are level 1: boxes that have it may stay in circles for years.
+const first = "68d5f35"
+
+// built has the programs of all tests.
+var built struct {
+	sync.Mutex // held while one is built
+	dir        string
+}
+
+func TestMain(m *testing.M) {
+	var err error
+	if built.dir, err = os.MkdirTemp("", "levels"); err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(built.dir)
+	m.Run()
+}
+
+// slow begins each test here. They wait more than they compute.
+func slow(t *testing.T) {
+	t.Helper()
+	if testing.Short() || raced {
+		t.Skip("programs are built, and boxes restarted: make levels")
+	}
+	t.Parallel()
+}
+
+// once returns the path of a program, which the first test that asks builds.
+func once(name string, build func(path string)) string {
+	built.Lock()
+	defer built.Unlock()
+	path := filepath.Join(built.dir, name)
+	if _, err := os.Stat(path); err != nil {
+		build(path)
+	}
+	return path
+}
+
+func run(t *testing.T, dir, program string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// build builds redhen; with the tag it is the release to come.
+func build(t *testing.T, tags string) string {
+	t.Helper()
+	return once("now"+tags, func(path string) { run(t, "..", "go", "build", "-ldflags=-s", "-tags", tags, "-o", path) })
+}
+
+// buildFirst builds redhen as it was then, from git, or "card" of testdata with its packages.
+func buildFirst(t *testing.T, command string) string {
+	t.Helper()
+	tree := once("tree", func(tree string) {
+		if out, err := exec.Command("git", "-C", "../../..", "archive", "--prefix=tree/", "-o", tree+".tar", first).CombinedOutput(); err != nil {
+			t.Skipf("the release of level 1 is not at hand: %v\n%s", err, out)
+		}
+		run(t, built.dir, "tar", "-xf", tree+".tar")
+		must(t, os.CopyFS(filepath.Join(tree, "cmd", "card"), os.DirFS("testdata")))
+	})
+	return once("first-"+command, func(path string) { run(t, tree, "go", "build", "-ldflags=-s", "-o", path, "./cmd/"+command) })
+}
+
+func codeOf(t *testing.T, program string) []byte {
+	t.Helper()
+	code, err := os.ReadFile(program)
+	must(t, err)
+	return code
+}
+
+// installed is this redhen as release 0.1, which takes updates.
+func installed(t *testing.T) string {
+	t.Helper()
+	now := build(t, "")
+	return once("installed", func(path string) {
+		must(t, os.WriteFile(path+".new", programtest.Stamped(t, 1, codeOf(t, now)), 0o644))
+		run(t, "", "install", path+".new", path) // no child of another test inherits it open for writing
+	})
+}
+
+// release is the update file of release 0.2, with a program that reads a level.
+func release(t *testing.T, program string, level uint64) []byte {
+	t.Helper()
+	s := programtest.Stamp(2)
+	s.Level = level
+	stamped, err := s.On(codeOf(t, program))
+	must(t, err)
+	return programtest.UpdateOf(t, s, stamped)
+}
+
+// updates has a box become an installed one, and take release 0.2 from its keeper.
+func (c *circle) updates(i int, file []byte) {
+	c.t.Helper()
+	c.runs(i, installed(c.t), "--updates")
+	_, err := c.boxes[i].SendUpdate(c.t.Context(), bytes.NewReader(file))
+	must(c.t, err)
+	c.hasRelease(c.boxes[i], 2)
+}
+
+// hasRelease waits until a box runs a release for good.
+func (c *circle) hasRelease(b *child.Box, number uint64) {
+	c.t.Helper()
+	c.until(fmt.Sprint(b.Dir, " runs release ", number), func() bool {
+		u, err := b.Update(c.t.Context())
+		return err == nil && !u.Trial && u.Number == number
+	})
+}
+
+// prints waits until a command at a box says something to a person.
+func (c *circle) prints(b *child.Box, text string, args ...string) {
+	c.t.Helper()
+	c.soon(func() error {
+		said, _ := exec.Command(b.Program, append([]string{"--state", b.Dir}, args...)...).CombinedOutput()
+		if !strings.Contains(string(said), text) {
+			return fmt.Errorf("redhen %v at %s does not say %q:\n%s", args, b.Dir, text, said)
+		}
+		return nil
+	})
+}
