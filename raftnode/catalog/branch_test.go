@@ -65,6 +65,12 @@ var branchRows = map[string]struct{ tree, removed string }{
 // The table of conflicts holds for what comes home as a branch, too: ann's write is
 // done on one side and bob's on the other, and then bob's comes to ann's.
 func TestABranchObeysTheTable(t *testing.T) {
+	for _, levels := range [][2]uint64{{1, 1}, {1, 2}, {2, 1}, {2, 2}} {
+		t.Run(fmt.Sprint(levels), func(t *testing.T) { branchesAt(t, levels[0], levels[1]) })
+	}
+}
+
+func branchesAt(t *testing.T, anns, bobs uint64) {
 	for _, tt := range conflicts {
 		t.Run(tt.rule, func(t *testing.T) {
 			if strings.Contains(tt.rule, "lock") {
@@ -72,11 +78,14 @@ func TestABranchObeysTheTable(t *testing.T) {
 			}
 			s := newSpace(t)
 			s.script(tt.setup)
-			first, second := s.write(ann, tt.ann(s)), s.write(bob, tt.bob(s))
+			first, second := s.write(ann, tt.ann(s)).For(anns), s.write(bob, tt.bob(s)).For(bobs)
 			other := s.fork()
 			s.wantStatus(s.apply(first), Done)
 			other.apply(second)
 			s.comeHome(other)
+			if got := s.view().Level(); got != anns {
+				t.Errorf("the branch brought level %d", got)
+			}
 			if row, ok := branchRows[tt.rule]; ok {
 				tt.tree, tt.removed = row.tree, row.removed
 			}
@@ -234,6 +243,7 @@ func TestNoBytesOfABranchAreLost(t *testing.T) {
 		}
 		other := s.fork()
 		for i, side := range []*space{s, other} {
+			side.level = 1 + seed>>i&1
 			for range 40 {
 				side.randomly(rnd, []ident.AccountID{ann, bob}[i])
 			}

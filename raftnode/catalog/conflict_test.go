@@ -184,11 +184,15 @@ func TestTheTableIsInTheDesign(t *testing.T) {
 	}
 }
 
-func TestConflicts(t *testing.T) {
+func TestConflictsAtLevel1(t *testing.T) { conflictsAt(t, 1) }
+func TestConflictsAtLevel2(t *testing.T) { conflictsAt(t, 2) }
+
+func conflictsAt(t *testing.T, level uint64) {
 	for _, tt := range conflicts {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newSpace(t)
 			s.script(tt.setup)
+			s.level = level
 			first, second := s.write(ann, tt.ann(s)), s.write(bob, tt.bob(s))
 			s.wantStatus(s.apply(first), Done)
 			out := s.apply(second)

@@ -56,20 +56,28 @@ func (t *txn) convertName(old []byte) {
 	}
 	t.tx.Put(key, encode(e))
 	if taken {
-		t.number(other)
+		t.number(other, e.Name)
 	}
 }
 
-// number gives an entry that lost its key the first free name of "name (2).ext", "name (3).ext", …
+// number gives an entry that lost its key to a rival the first number that is free in both spellings.
 // Placed stays, so that a move which was meant for it still holds.
-func (t *txn) number(e Entry) {
-	stem, ext := splitExt(e.Name)
-	for n, taken := 2, true; taken; n++ {
-		mark := " (" + strconv.Itoa(n) + ")"
-		e.Name = cutName(stem, MaxName-len(mark)-len(ext)) + mark + ext
-		_, taken = t.entryAt(e.Dir, e.Name)
+func (t *txn) number(e Entry, rival string) {
+	for n := 2; ; n++ {
+		_, taken := t.entryAt(e.Dir, numbered(e.Name, n))
+		if _, too := t.entryAt(e.Dir, numbered(rival, n)); !taken && !too {
+			e.Name = numbered(e.Name, n)
+			t.attach(e)
+			return
+		}
 	}
-	t.attach(e)
+}
+
+// numbered returns "name (2).ext".
+func numbered(name string, n int) string {
+	stem, ext := splitExt(name)
+	mark := " (" + strconv.Itoa(n) + ")"
+	return cutName(stem, MaxName-len(mark)-len(ext)) + mark + ext
 }
 
 // convertLocks has locks end by the catalog's time; at level 1 they bear a date. No door

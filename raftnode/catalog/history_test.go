@@ -107,7 +107,7 @@ func (h *house) look(applied *kv.Layer) {
 // act makes one random write from what the house sees.
 func (h *house) act(rnd *rand.Rand, now int64) Write {
 	h.seq++
-	w := Write{ID: WriteID{h.box, 1, h.seq}, Author: h.who, Time: now, Where: "house of " + string(h.who), Op: h.op(rnd)}
+	w := Write{ID: WriteID{h.box, 1, h.seq}, Author: h.who, Time: now, Where: "house of " + string(h.who), Op: h.op(rnd, now)}
 	w.Floor = w.ID.Seq
 	for _, p := range h.journal {
 		w.Floor = min(w.Floor, p.ID.Seq)
@@ -122,7 +122,7 @@ func (h *house) act(rnd *rand.Rand, now int64) Write {
 	return w
 }
 
-func (h *house) op(rnd *rand.Rand) Op {
+func (h *house) op(rnd *rand.Rand, now int64) Op {
 	v := View{h.seen}
 	dirs, all := []Entry{{IsDir: true}}, []Entry{}
 	for i := 0; i < len(dirs); i++ {
@@ -133,7 +133,7 @@ func (h *house) op(rnd *rand.Rand) Op {
 			}
 		}
 	}
-	dir, name := dirs[rnd.IntN(len(dirs))].Node, fmt.Sprintf("%c", "abcABC"[rnd.IntN(6)])
+	dir, name := dirs[rnd.IntN(len(dirs))].Node, []string{"a", "A", "ß", "SS", "ı", "I"}[rnd.IntN(6)]
 	content := text(fmt.Sprintf("%s %d", h.box, h.seq))
 	if len(all) == 0 || rnd.IntN(4) == 0 {
 		if rnd.IntN(3) == 0 {
@@ -149,7 +149,7 @@ func (h *house) op(rnd *rand.Rand) Op {
 	case k < 5:
 		op.Kind, op.Content, op.Base, op.ToDir, op.ToName, op.Overwrite = Move, nil, e.Placed, dir, name, rnd.IntN(3) == 0
 	case k == 5:
-		op.Kind, op.Content, op.Lock = SetLock, nil, &Lock{Token: fmt.Sprint(h.box, h.seq), Expires: rnd.Int64N(3 * Keep)}
+		op.Kind, op.Content, op.Lock = SetLock, nil, &Lock{Token: fmt.Sprint(h.box, h.seq), Expires: now + rnd.Int64N(day/24)}
 	case k == 6:
 		op.Kind, op.Content, op.Props = SetProps, nil, map[string][]byte{"x": []byte(h.box)}
 	case k == 7:

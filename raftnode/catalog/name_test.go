@@ -7,6 +7,8 @@ import (
 	"testing"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/cases"
 )
 
 func TestFold(t *testing.T) {
@@ -31,6 +33,23 @@ func TestFoldTableIsFixed(t *testing.T) {
 		}
 	}
 	const want = "88b9200ce5403cec92c90c52dbbe241698db78df1927006e59b677c5efb773ee"
+	if got := hex.EncodeToString(h.Sum(nil)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The same for level 2, whose names are one where Unicode's full case folding makes them one.
+func TestFoldOfLevel2IsFixed(t *testing.T) {
+	h, full := sha256.New(), cases.Fold()
+	for r := range rune(0x20000) { // no letter above has a case
+		name := string(r)
+		got := fold(name)
+		if got != fold(got) || got != fold(full.String(name)) {
+			t.Errorf("%U folds to %q, and that to %q; by Unicode to %q", r, got, fold(got), full.String(name))
+		}
+		h.Write([]byte(got))
+	}
+	const want = "00e4f47a641e885a5bd602fb9e44ac6fd0c3ef0508c1a1b1c4676ded79024af9"
 	if got := hex.EncodeToString(h.Sum(nil)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -162,7 +163,7 @@ func TestShares(t *testing.T) {
 }
 
 func FuzzDecodeWrite(f *testing.F) {
-	for _, w := range full() {
+	for _, w := range slices.AppendSeq(newer(), maps.Values(full())) {
 		b, err := EncodeWrite(w)
 		if err != nil {
 			f.Fatal(err)
@@ -190,6 +191,7 @@ func FuzzDecodeWrite(f *testing.F) {
 // FuzzApply applies whatever bytes say to a small tree and checks the tables.
 func FuzzApply(f *testing.F) {
 	f.Add([]byte("put some bytes, move them, remove them"))
+	f.Add([]byte("Straße, ılık: записи второго уровня, 第二のレベル"))
 	f.Add([]byte{3, 1, 2, 3, 4, 5, 6, 7, 4, 9, 9, 9, 9, 9, 9, 9, 1, 0, 0, 0, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s := newSpace(t)
@@ -202,11 +204,16 @@ func FuzzApply(f *testing.F) {
 				break
 			}
 			s.now += int64(c[7]) * day / 16
-			op := Op{Kind: Kind(c[0]%8 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
+			s.level = uint64(1 + c[0]/128)
+			op := Op{Kind: Kind(c[0]%10 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
 				Base: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, If: Condition{Absent: c[3] > 200}}
 			switch op.Kind {
 			case Put:
-				op.Content = text(fmt.Sprint(c[6] % 16))
+				op.Content, op.Record = text(fmt.Sprint(c[6]%16)), c[4] > 127
+			case Purge:
+				if op = s.purgeOp(); len(op.Purge) == 0 {
+					continue
+				}
 			case SetLock, Unlock:
 				op.Lock = &Lock{Token: fmt.Sprint(c[6] % 4), Depth0: c[5] > 127, Expires: s.now + int64(c[4])*day/16}
 			case Restore:
@@ -219,7 +226,12 @@ func FuzzApply(f *testing.F) {
 			if c[7]&1 == 1 {
 				who = bob
 			}
-			out := s.do(who, op)
+			w := s.write(who, op)
+			w.Promised = s.level == 2 && c[7]&2 != 0
+			out := s.apply(w)
+			if s.level == 2 && c[7]&4 != 0 {
+				out = s.apply(promised(w))
+			}
 			if out.Node != Root {
 				nodes, versions = append(nodes, out.Node), append(versions, out.Version)
 			}
