@@ -82,7 +82,7 @@ define simulate
 	@echo "simulation: $(1) seeds of each story, all promises kept"
 endef
 
-sim: build ## 200 seeded simulations, two planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
+sim: build ## 200 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
 	$(call simulate,100)
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20

@@ -63,6 +63,23 @@ var mutants = []mutant{{
 	after: "		if mistaken(NAME) && there {\n			t.putContent(e.Node, *t.op.Content)\n			e.Size, e.Version = t.op.Content.Size, t.w.ID\n" +
 		"			t.rewrite(e)\n			return t.at(Done, e)\n		}\n		return t.putBeside(e, at)",
 }, {
+	name: "one replica switches one entry too late", story: circles, quick: true, file: "settle.go",
+	before: "		out, err := catalog.Apply(tx, index, w,",
+	after: "		if mistaken(NAME) && r.id%3 == 0 && w.Level > r.level() && !r.readable {\n			w, r.readable = w.For(1), true // once\n		}\n" +
+		"		out, err := catalog.Apply(tx, index, w,",
+}, {
+	name: "forget what was promised", story: two, file: "promise.go",
+	before: "	w.Promised = p.promised\n",
+	after:  "	w.Promised = p.promised && !mistaken(NAME)\n",
+}, {
+	name: "a folder's digest without what waits here", story: two, file: "read.go",
+	before: "		where = binary",
+	after:  "		if mistaken(NAME) {\n			open = catalog.Digest{}\n		}\n		where = binary",
+}, {
+	name: "the catalog's time by the wall", story: "TestLocksAndTheRemovedOutliveWrongClocks", file: "reckon.go",
+	before: "	w.Now = g.rep.clock().Time\n",
+	after:  "	w.Now = g.rep.clock().Time\n	if mistaken(NAME) {\n		w.Now = w.Time\n	}\n",
+}, {
 	name: "fence off", story: "TestMessagesThatNoBoxMaySendAreRefused", file: "group.go",
 	before: "m.GetTo() != uint64(g.id) {\n		return\n	}\n	if err := g.mayBe",
 	after:  "!mistaken(NAME) && m.GetTo() != uint64(g.id) {\n		return\n	}\n	m.To = proto.Uint64(uint64(g.id))\n	if err := g.mayBe",

@@ -20,6 +20,7 @@ func (w *world) check() {
 		name string
 		ok   func() (bool, error)
 	}{
+		{"every replica at level 2", w.allSwitch},
 		{"every write settled", func() (bool, error) { return w.c.Settled(w.ctx, w.space) }},
 		{"every replica complete", func() (bool, error) { return w.c.Complete(w.ctx, w.space) }},
 		{"every catalog the same", func() (bool, error) { return w.c.Same(w.space) }},
@@ -35,11 +36,12 @@ func (w *world) check() {
 			far++
 		}
 	}
-	w.Logf("%d boxes, %d calls, %d writes kept, %d of them in 2 houses or more, %d register calls, %d leaders, %d snapshots, burnt: %v",
+	w.Logf("%d boxes, %d calls, %d writes kept, %d of them in 2 houses or more, %d register calls, %d leaders, %d snapshots, burnt: %v, risen in the story: %v",
 		len(w.c.All()), w.calls, len(w.kept), far, len(w.hist.ops), len(w.c.Said.Of("", "leader")),
-		len(w.c.Said.Of("", "sending snapshot")), w.burnt)
+		len(w.c.Said.Of("", "sending snapshot")), w.burnt, w.rose)
 	w.hist.check(w.T)
 	oneLeaderATerm(w.T, w.c)
+	w.allInSight()
 	w.restoreAll()
 	if w.eventually("every catalog the same", func() (bool, error) { return w.c.Same(w.space) }) {
 		for _, b := range w.standing() {
@@ -208,8 +210,7 @@ func (w *world) everythingIsAt(b *raftnodetest.Box) {
 	for _, k := range w.kept {
 		v, ok := found[k.id]
 		switch {
-		case !ok && k.kept < 2 && (w.burnt[k.box] || k.life <= w.lost[k.box]):
-			// its only house burned, or that house's disk is to blame
+		case !ok && w.excused(k):
 		case !ok:
 			if lost++; lost < 5 {
 				w.Errorf("at %s: %s, accepted at %s and kept in %d houses, is lost", b.Name, k.id, k.box, k.kept)
@@ -218,6 +219,11 @@ func (w *world) everythingIsAt(b *raftnodetest.Box) {
 			w.reads(b, v, k)
 		}
 	}
+}
+
+// excused reports whether a write's only house burned, or that house's disk is to blame.
+func (w *world) excused(k keptWrite) bool {
+	return k.kept < 2 && (w.burnt[k.box] || k.life <= w.lost[k.box])
 }
 
 func (w *world) reads(b *raftnodetest.Box, v catalog.Version, k keptWrite) {

@@ -258,6 +258,7 @@ func (w *world) addAfter(old *raftnodetest.Box) {
 
 // leave ends when the box is out of the circle and off.
 func (w *world) leave(b *raftnodetest.Box) {
+	defer w.ownSettings()()
 	if err := b.Retire(w.ctx); err != nil {
 		w.Fatalf("%s retires: %v", b.Name, err)
 	}

@@ -64,11 +64,12 @@ func eachSeed(t *testing.T, name string, alone uint64, run func(*testing.T, uint
 // world is one random run.
 type world struct {
 	*testing.T
-	ctx   context.Context
-	c     *raftnodetest.Circle
-	space ident.ShardID
-	rng   *rand.Rand // of the faults
-	hist  history
+	ctx    context.Context
+	c      *raftnodetest.Circle
+	space  ident.ShardID
+	rng    *rand.Rand // of the faults
+	hist   history
+	levels levels
 
 	people sync.WaitGroup
 	stop   chan struct{}
@@ -79,6 +80,7 @@ type world struct {
 	left  map[string]bool   // retired: nothing of theirs is excused
 	calls int               // operations begun, for the names of files
 	forks int               // how often both houses went on alone; the registers are others afterwards
+	rose  bool              // see risen
 	apart bool              // they do now: reads and writes of two sides are not linearizable
 	lost  map[string]uint64 // the last life of which a box's disk may have lost something
 }
@@ -99,7 +101,7 @@ func runRandom(t *testing.T, seed uint64) {
 	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 1))
 	defer w.end()
 	w.setUp()
-	w.comeIn(seed, 6, 2)
+	w.comeIn(seed, 6, 2, 2*time.Minute)
 	w.faults()
 	w.healAll()
 	time.Sleep(5 * time.Second)
@@ -107,8 +109,9 @@ func runRandom(t *testing.T, seed uint64) {
 	w.check()
 }
 
-// comeIn lets people use the circle until goHome.
-func (w *world) comeIn(seed uint64, people int, draws uint64) {
+// comeIn lets people use the circle until goHome, and update their boxes within span.
+func (w *world) comeIn(seed uint64, people int, draws uint64, span time.Duration) {
+	w.people.Go(func() { w.update(rand.New(rand.NewPCG(seed, 100+draws)), span) })
 	for i := range people {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)+draws))
 		w.people.Go(func() { w.client(rng) })
@@ -136,7 +139,8 @@ func (w *world) end() {
 func newWorld(t *testing.T, ctx context.Context, seed uint64, draws *rand.PCG) *world {
 	return &world{
 		T: t, ctx: ctx, rng: rand.New(draws), stop: make(chan struct{}), burnt: map[string]bool{}, left: map[string]bool{}, lost: map[string]uint64{},
-		c: raftnodetest.New(t, raftnodetest.Config{Seed: seed, KeepEntries: 16, CutEntries: 48, Logger: logger()}),
+		levels: levels{settings: make(chan struct{}, 1)},
+		c:      raftnodetest.New(t, raftnodetest.Config{Seed: seed, KeepEntries: 16, CutEntries: 48, Logger: logger()}),
 	}
 }
 
@@ -196,15 +200,18 @@ func (w *world) act(rng *rand.Rand, b *raftnodetest.Box) {
 	n, forks, apart := w.calls, w.forks, w.apart
 	w.mu.Unlock()
 	switch k := rng.IntN(20); {
+	case k < 2 && w.risen():
+		w.putIf(ctx, b, w.keptName(ctx, rng, b), n)
 	case k < 6:
-		w.put(ctx, b, fmt.Sprintf("k%d", rng.IntN(6)), n, rng.IntN(8) == 0, true)
+		w.put(ctx, b, w.keptName(ctx, rng, b), n, rng.IntN(8) == 0, true)
 	case k < 9:
 		w.put(ctx, b, fmt.Sprintf("r%d", rng.IntN(3)), n, false, false)
 	case k < 10:
 		_, _, _ = b.Remove(ctx, w.space, fmt.Sprintf("r%d", rng.IntN(3))) // what it removes, check restores
 	case k < 11:
-		_, _, _ = b.Move(ctx, w.space, fmt.Sprintf("k%d", rng.IntN(6)), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
+		_, _, _ = b.Move(ctx, w.space, w.keptName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
 	case k < 13:
+		w.oneListADigest(ctx, b)
 		w.audit(ctx, b)
 	case apart:
 	case k < 17:

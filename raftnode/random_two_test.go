@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,7 +40,7 @@ func runTwo(t *testing.T, seed uint64) {
 	}
 	w.bothVote()
 	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
-	w.comeIn(seed, 4, 20)
+	w.comeIn(seed, 4, 20, 6*time.Minute)
 	for range 3 + w.rng.IntN(3) {
 		for range w.rng.IntN(4) {
 			w.oneOf2(faultsTogether, w.anyOne(), w.anyOne())
@@ -126,12 +127,15 @@ func (w *world) loseTheOnlyVoter() {
 	}); err != nil {
 		w.Fatal(err)
 	}
+	done := sync.OnceFunc(w.ownSettings())
+	defer done()
 	refuse(w.T, w.ctx, left, owner)
 	until(w.T, w.ctx, "one house holds the space", func() bool {
 		ok, err := w.c.Holders(w.ctx, w.space, voter.Name)
 		return ok && err == nil
 	})
 	refuse(w.T, w.ctx, left)
+	done()
 	until(w.T, w.ctx, left.Name+" has a copy", func() bool {
 		index, _, err := left.Node.StateHash(w.space)
 		return err == nil && index > 0
