@@ -91,6 +91,11 @@ type box struct {
 
 const valuesBelow = "value/"
 
+// Of returns the name for a value that is one person's, and goes with their account.
+func Of(account ident.AccountID, name string) string {
+	return strings.TrimPrefix(directory.SealedOf(account), valuesBelow) + "/" + name
+}
+
 // Get returns a value: fs.ErrNotExist when there is none, ErrLocked when this box
 // cannot open it yet.
 func (v *Vault) Get(name string) ([]byte, error) {

@@ -300,3 +300,30 @@ func TestALeaseIsKeptAndEndsByItself(t *testing.T) {
 		}
 	})
 }
+
+func TestAPersonsValueLivesAsLongAsTheirAccount(t *testing.T) {
+	c, a := newCircle(t)
+	v, robin := vaultOf(t, a), directory.Account{ID: "00000000000000aa", Name: "robin"}
+	put := func() {
+		out, err := a.Command(t.Context(), directory.Command{PutAccount: &directory.PutAccount{Account: robin, If: robin.Version}})
+		if err != nil || out.Code != directory.Done {
+			t.Fatal(out.Code, err)
+		}
+		robin.Version = out.Index
+	}
+	c.do(a, directory.Command{SetBox: &directory.SetBox{Settings: directory.BoxSettings{Reads: 2}}})
+	put()
+	name := Of(robin.ID, "mail")
+	if err := errors.Join(v.Put(t.Context(), name, []byte("robin@hens.example")), v.Rotate(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	robin.Password = []byte("another")
+	put()
+	if got, err := v.Get(name); err != nil || string(got) != "robin@hens.example" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	c.do(a, directory.Command{RemoveAccount: &directory.RemoveAccount{ID: robin.ID, If: robin.Version}})
+	if _, err := v.Get(name); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("after the account: %v", err)
+	}
+}

@@ -102,7 +102,10 @@ func (r *RemoveAccount) apply(t *txn) Code {
 	t.delete(accountNameKey(a.Name))
 	t.delete(nextKeyKey(a.ID))
 	t.meta.Accounts--
-	t.leaveSpaces(a)
+	if t.Level() >= 2 {
+		t.leaveSpaces(a)
+		(&DropSealed{Name: SealedOf(a.ID)}).apply(t)
+	}
 	a.Removed, a.Password, a.SealedKey, a.Devices, a.Passkeys = true, nil, nil, nil, nil
 	a.Epoch++
 	t.putAccount(a)

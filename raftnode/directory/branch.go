@@ -3,6 +3,7 @@ package directory
 import (
 	"fmt"
 	"reflect"
+	"slices"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -17,17 +18,27 @@ const maxLogin = 32
 // device passwords that were ended; passwords that were changed more often here. Box is
 // the one that brings it, whose settings come along. Where mine went on by itself, by a takeover or because it
 // alone decided all the time (alone), what it lacks was ended there; otherwise it may only not have heard of it.
-// The Replicas of spaces are the caller's to fill in. Invites, petitions and the diary stay behind; boxes that were
-// admitted on the branch must be invited again. After all of it nothing is left.
+// The Replicas of spaces are the caller's to fill in. Invites, petitions, sealed values and the diary stay behind; boxes
+// that were admitted on the branch must be invited again. Members, owners, sites, links and ends come where both sides
+// have level 2. Some commands wait for others: the caller asks again until nothing is left.
 func Branch(mine, theirs View, box ident.BoxID, alone bool) []Command {
 	wasAt, tookOver := takenOver(mine, theirs)
 	isAt, _ := takenOver(theirs, mine)
 	b := &branch{mine: mine, theirs: theirs, since: min(wasAt, isAt), alone: alone || tookOver}
+	shares := min(mine.Level(), theirs.Level()) >= 2
+	if shares {
+		for _, s := range theirs.Spaces() {
+			b.shared(s)
+		}
+	}
 	for _, a := range mine.Accounts() {
 		b.account(a)
 	}
 	for _, s := range mine.Spaces() {
 		b.space(s, box)
+	}
+	if shares {
+		b.removeLast()
 	}
 	if b.alone {
 		b.settings(box)
@@ -44,6 +55,25 @@ type branch struct {
 }
 
 func (b *branch) add(c Command) { b.commands = append(b.commands, c) }
+
+// removeLast has accounts removed only when their heirs are home.
+func (b *branch) removeLast() {
+	rest := slices.DeleteFunc(slices.Clone(b.commands), func(c Command) bool { return c.RemoveAccount != nil })
+	if len(rest) > 0 {
+		b.commands = rest
+	}
+}
+
+// lacks reports whether theirs has never had a space.
+func (b *branch) lacks(id ident.ShardID) bool {
+	return !b.theirs.has(spaceKey(id)) && !b.theirs.Removed(id)
+}
+
+// bare is a space without all that level 1 does not read.
+func bare(s Space) *NewSpace {
+	s.Members, s.Ended, s.Site, s.Listed = nil, 0, nil, false
+	return &NewSpace{Space: s}
+}
 
 // takenOver is when a side went on alone, by the clock of whoever said so; late in the future if it never did.
 func takenOver(side, other View) (at int64, ok bool) {
@@ -74,8 +104,8 @@ func (b *branch) account(a Account) {
 func (b *branch) newAccount(a Account) {
 	put := &PutAccount{Account: a}
 	put.Account.Name = b.freeName(a.Name, func(name string) bool { _, taken := b.theirs.AccountByName(name); return taken })
-	if s, ok := b.mine.Space(a.Space); ok && s.Owner == a.ID {
-		put.Space = &NewSpace{Space: s}
+	if s, ok := b.mine.Space(a.Space); ok && s.Owner == a.ID && b.lacks(s.ID) {
+		put.Space = bare(s)
 		put.Space.Space.Name = b.freeSpaceName(put.Account.Name)
 	} else {
 		put.Account.Space = 0
@@ -111,9 +141,9 @@ func (b *branch) devices(a, t Account) {
 }
 
 // space brings a space; an account's own comes with the account. Where its owner was removed,
-// what they wrote stays, as ever: it is the keeper's whose box brings it.
+// what they wrote stays, as ever: it is their heir's, else the keeper's whose box brings it.
 func (b *branch) space(s Space, box ident.BoxID) {
-	if _, known := b.theirs.Space(s.ID); known {
+	if !b.lacks(s.ID) {
 		return
 	}
 	here, _ := b.mine.Account(s.Owner)
@@ -124,14 +154,26 @@ func (b *branch) space(s Space, box ident.BoxID) {
 	case !known, there.Removed:
 		by, _ := b.theirs.Roster().Box(box)
 		s.Owner = by.Keeper
+		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.theirs.Account(m.Account); return a.Removed })
+		if heir, ok := s.heir(); ok {
+			if s.Owner = heir; !b.theirs.stands(heir) {
+				return // that account comes first
+			}
+		}
 	}
 	s.Name = b.freeSpaceName(s.Name)
-	b.add(Command{CreateSpace: &NewSpace{Space: s}})
+	made := bare(s) // the rest follows with its trails
+	made.Space.Listed = s.Listed && b.theirs.Level() >= 2
+	b.add(Command{CreateSpace: made})
 }
 
 func (b *branch) settings(box ident.BoxID) {
 	m, t := b.mine.BoxSettings(box), b.theirs.BoxSettings(box)
 	m.Reads, m.Leaving = t.Reads, t.Leaving
+	if min(b.mine.Level(), b.theirs.Level()) < 2 {
+		m.Refusals, m.Room, m.Hides, m.GivenHolds = t.Refusals, t.Room, t.Hides, t.GivenHolds
+	}
+	t.Refusals = m.Refusals // dates that the circle knows stay, whatever is brought
 	if !reflect.DeepEqual(m, t) {
 		b.add(Command{SetBox: &SetBox{Settings: m}})
 	}

@@ -16,13 +16,20 @@ func (c *circle) parts() *circle {
 // merge brings what the branch knows to the circle, by one member, until nothing is left.
 func (c *circle) merge(by member, branch *circle, alone bool) {
 	c.t.Helper()
-	for range 3 {
+	for range 6 {
 		for _, cmd := range Branch(branch.view(), c.view(), by.id(), alone) {
+			made := cmd.CreateSpace
+			if cmd.PutAccount != nil {
+				made = cmd.PutAccount.Space
+			}
+			if made != nil {
+				made.Replicas = by.space().Replicas
+			}
 			c.want(Done, by, cmd)
 		}
 	}
 	if left := Branch(branch.view(), c.view(), by.id(), alone); len(left) > 0 {
-		c.t.Errorf("%d commands are left after three rounds", len(left))
+		c.t.Errorf("%d commands are left after six rounds", len(left))
 	}
 }
 

@@ -52,6 +52,7 @@ type Command struct {
 	SetSite     *SetSite     `cbor:"25,keyasint,omitempty"`
 	PutLink     *PutLink     `cbor:"26,keyasint,omitempty"`
 	DropLink    *DropLink    `cbor:"27,keyasint,omitempty"`
+	ReadRefusal *ReadRefusal `cbor:"28,keyasint,omitempty"`
 
 	ResetKeeper  *ResetKeeper  `cbor:"35,keyasint,omitempty"`
 	DropPetition *DropPetition `cbor:"36,keyasint,omitempty"`
@@ -239,6 +240,7 @@ func (c *Command) action() (action, error) {
 	set(c.SetSite != nil, c.SetSite)
 	set(c.PutLink != nil, c.PutLink)
 	set(c.DropLink != nil, c.DropLink)
+	set(c.ReadRefusal != nil, c.ReadRefusal)
 	if n != 1 {
 		return nil, ErrUnknown
 	}

@@ -336,15 +336,15 @@ func TestUnknownCommandsStopTheShard(t *testing.T) {
 
 func FuzzDecodeCommand(f *testing.F) {
 	t := &testing.T{}
-	m := newMember(t, 1)
-	for _, cmd := range []Command{
+	second, m := shares(t)
+	for _, cmd := range append(ofLevelTwo(m), []Command{
 		foundBy(m),
 		{Diary: &Entry{What: "a", About: map[string]string{"x": "y"}}},
 		{SetPlacement: &SetPlacement{Shard: 3, Replicas: m.space().Replicas, Next: 2}},
 		{PutAccount: &PutAccount{Account: m.person(), Space: m.space()}},
 		{BeginEra: &BeginEra{Shard: 3, Box: m.id(), Replica: 7, Voters: []ident.BoxID{m.id()}}},
 		{Takeover: &Takeover{Change: foundBy(m).Found.Change, Replica: 7}},
-	} {
+	}...) {
 		cmd.By = m.id()
 		b, err := EncodeCommand(cmd)
 		if err != nil {
@@ -364,9 +364,10 @@ func FuzzDecodeCommand(f *testing.F) {
 		if _, err := DecodeCommand(again); err != nil {
 			t.Fatal(err)
 		}
-		state := kv.NewLayer(kv.Empty{})
-		if _, err := new(Machine).Apply(state, 1, c); err != nil {
-			t.Fatalf("a decoded command stops the shard: %v", err)
+		for _, state := range []kv.Reader{kv.Empty{}, second.state} {
+			if _, err := second.m.Apply(kv.NewLayer(state), 100, c); err != nil {
+				t.Fatalf("a decoded command stops the shard: %v", err)
+			}
 		}
 	})
 }

@@ -146,9 +146,12 @@ func (o *SetOwner) apply(t *txn) Code {
 		return Missing
 	case t.IsOwn(s):
 		return Invalid
+	case o.Brought != nil && s.May(o.Owner) == Nothing:
+		return Changed
 	}
 	if t.stands(s.Owner) {
 		s.setMember(s.Owner, Care)
+		t.mark(memberTrail(s.ID, s.Owner), nil)
 	}
 	return t.handTo(s, o.Owner, o.Brought)
 }

@@ -140,6 +140,18 @@ type BoxSettings struct {
 	// Elsewhere lists boxes that are near on the network and yet stand in another house, by
 	// the keeper's word.
 	Elsewhere []ident.BoxID `cbor:"11,keyasint,omitempty"`
+
+	// The rest needs level 2.
+
+	// Refusals has the dates of Refuses, and is kept by Apply. A refusal from level 1 gets its
+	// dates with the next SetBox or ReadRefusal.
+	Refusals map[ident.AccountID]Refusal `cbor:"12,keyasint,omitempty"`
+	// Room is how many bytes the spaces of an account may take here; no entry means no limit.
+	Room map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`
+	// Hides lists the sites that the box does not show.
+	Hides []ident.ShardID `cbor:"14,keyasint,omitempty"`
+	// GivenHolds: the keeper has confirmed Given as a bound for which copies may go.
+	GivenHolds bool `cbor:"15,keyasint,omitempty"`
 }
 
 const dayMinutes = 24 * 60
@@ -291,7 +303,7 @@ func (b *BoxSettings) check() error {
 	if b.Given < 0 || b.UploadKBps < 0 || b.LimitFrom < 0 || b.LimitTo < 0 || b.LimitFrom >= dayMinutes || b.LimitTo >= dayMinutes || len(b.Refuses) > maxList || len(b.Elsewhere) > maxList {
 		return errSize
 	}
-	var err error
+	err := b.checkShares()
 	for _, a := range b.Refuses {
 		err = errors.Join(err, checkHexID(string(a)))
 	}

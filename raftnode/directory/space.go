@@ -106,43 +106,6 @@ func (s *SetPlacement) apply(t *txn) Code {
 	return Done
 }
 
-func (s *SetBox) apply(t *txn) Code {
-	if until := s.Settings.Updating; until > t.cmd.Time {
-		switch {
-		case until-t.cmd.Time > MaxUpdating:
-			return Invalid
-		case t.BoxSettings(t.cmd.By).Updating != until && t.AnotherUpdates(t.cmd.By, t.cmd.Time):
-			return Changed
-		}
-	}
-	t.put(boxKey(t.cmd.By), s.Settings)
-	t.raiseFormats(s.Settings.Reads)
-	return Done
-}
-
-// AnotherUpdates reports whether some other box than this is in the middle of an update
-// at a time, in milliseconds. What is farther ahead than MaxUpdating was said by a clock
-// that was wrong.
-func (v View) AnotherUpdates(than ident.BoxID, at int64) bool {
-	for _, b := range v.Roster().Members() {
-		if left := v.BoxSettings(b.ID).Updating - at; b.ID != than && left > 0 && left <= MaxUpdating {
-			return true
-		}
-	}
-	return false
-}
-
-// raiseFormats raises the format level to what every active box has said it reads.
-func (t *txn) raiseFormats(mine uint64) {
-	level := mine
-	for _, b := range t.roster.Members() {
-		if b.ID != t.cmd.By {
-			level = min(level, t.BoxSettings(b.ID).Reads)
-		}
-	}
-	t.meta.Formats = max(t.meta.Formats, level)
-}
-
 func (e *Entry) apply(t *txn) Code {
 	t.note(*e)
 	return Done

@@ -9,7 +9,7 @@ import (
 )
 
 // maxTrail is how many changes of one matter are remembered.
-const maxTrail = 16
+const maxTrail = 32
 
 // Trail holds marks of the last changes of one matter, such as what one person may do in
 // one space, the oldest first. By it two sides of a circle that parted know, without a
@@ -71,4 +71,16 @@ func (t *txn) mark(key []byte, b *Brought) Code {
 	trail = append(trail, binary.BigEndian.Uint64(sum[:]))
 	t.put(key, trail[max(0, len(trail)-maxTrail):])
 	return Done
+}
+
+// saw reports whether the last change of another trail is known to this one.
+func (t Trail) saw(o Trail) bool { return len(o) == 0 || slices.Contains(t, o.last()) }
+
+// trailed returns the members or the links that a space has or had.
+func (v View) trailed(space ident.ShardID, matter byte) (list []string) {
+	prefix := trailKey(space, matter, "")
+	for key := range v.r.Scan(prefix, nil) {
+		list = append(list, string(key[len(prefix):]))
+	}
+	return list
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"redhen/provision/ident"
 )
 
 // What the circle keeps sealed: settings of its public name, certificates and their
@@ -107,6 +109,10 @@ func (l *TakeLease) check() error {
 	}
 	return CheckSealedName(l.Name)
 }
+
+// SealedOf is the name below which an account's sealed values lie, such as where to tell
+// them of trouble. From level 2 on they go when the account is removed.
+func SealedOf(id ident.AccountID) string { return "value/account/" + string(id) }
 
 // Sealed returns the value of that name.
 func (v View) Sealed(name string) (Sealed, bool) {
