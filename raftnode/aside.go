@@ -106,6 +106,9 @@ func (n *Node) finishEra(rep *replica) {
 		}
 		return n.withTheirs(rep.shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, theirs) })
 	}, func(err error) {
+		if n.replica(rep.shard) != rep {
+			return // its space was removed meanwhile
+		}
 		if err != nil { // the disk is full, perhaps
 			n.backToEra(rep, err)
 			return

@@ -100,10 +100,11 @@ func (n *Node) unmerged() []*branch {
 	return append([]*branch(nil), n.branches...)
 }
 
-// bringBranches brings home what the branches have.
+// bringBranches brings home what the branches have, and drops what has no home any more.
 func (n *Node) bringBranches(ctx context.Context) {
 	tick := time.NewTicker(branchEvery)
 	defer tick.Stop()
+	var dropped map[ident.ShardID]bool
 	for {
 		select {
 		case <-ctx.Done():
@@ -121,6 +122,7 @@ func (n *Node) bringBranches(ctx context.Context) {
 				n.endBranch(b)
 			}
 		}
+		dropped = n.dropRemoved(ctx, dropped)
 	}
 }
 
@@ -132,6 +134,8 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 	}
 	rep := n.replica(b.shard)
 	switch {
+	case n.removed(b.shard):
+		return true, nil
 	case rep != nil && rep.failure() == nil && appliedIndex(rep.state) > 0:
 		return n.compare(b, rep.state)
 	case rep != nil || n.placedHere(b.shard):

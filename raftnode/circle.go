@@ -199,21 +199,26 @@ func (n *Node) giveUp(g *group) {
 			return
 		}
 	}
-	n.log.Info("replica ends", "shard", g.shard, "replica", g.id)
-	delete(n.groups, g.shard)
+	n.endReplica(g.rep)
+}
+
+// endReplica forgets a replica and its log, and has its applier remove the state.
+func (n *Node) endReplica(rep *replica) {
+	n.log.Info("replica ends", "shard", rep.shard, "replica", rep.id)
+	delete(n.groups, rep.shard)
 	n.mu.Lock()
-	delete(n.replicas, g.shard)
+	delete(n.replicas, rep.shard)
 	n.mu.Unlock()
-	n.cfg.Log.Forget(g.shard)
-	g.rep.work.put(func() {
-		if err := g.rep.state.Close(); err != nil {
-			n.log.Warn("close state", "shard", g.shard, "err", err)
+	n.cfg.Log.Forget(rep.shard)
+	rep.work.put(func() {
+		if err := rep.state.Close(); err != nil {
+			n.log.Warn("close state", "shard", rep.shard, "err", err)
 		}
-		if err := removeState(g.rep.path); err != nil {
-			n.log.Warn("remove state", "shard", g.shard, "err", err)
+		if err := removeState(rep.path); err != nil {
+			n.log.Warn("remove state", "shard", rep.shard, "err", err)
 		}
 	})
-	g.rep.end()
+	rep.end()
 }
 
 // removeState removes a state file with its notes.

@@ -212,6 +212,9 @@ func (n *Node) keepersOf(shard ident.ShardID) []ident.BoxID {
 
 // rebuilt goes on with a fetched state; on the loop.
 func (n *Node) rebuilt(rep *replica, path string, index uint64) {
+	if n.replica(rep.shard) != rep {
+		return // its space was removed meanwhile
+	}
 	err := rep.beginReset(index)
 	if err == nil {
 		err = rep.state.Replace(path)

@@ -53,6 +53,7 @@ type Config struct {
 	ScrubEvery   time.Duration    // everything is read again so often; 0: 30 days
 	SweepEvery   time.Duration    // garbage is looked for so often; 0: 6 hours
 	GarbageAfter time.Duration    // running time for which nothing must need a chunk; 0: 7 days
+	EndedFor     time.Duration    // running time after which an ended space is removed for good; 0: 30 days
 }
 
 // What stands for the zero values of Config.
@@ -61,6 +62,7 @@ const (
 	DefaultPromoteAfter = 10 * time.Minute
 	DefaultKeepEntries  = 512
 	DefaultCutEntries   = 2048
+	DefaultEndedFor     = 30 * 24 * time.Hour
 )
 
 func (c *Config) validate() error {
@@ -83,6 +85,7 @@ func (c *Config) validate() error {
 		c.PromoteAfter = DefaultPromoteAfter
 	}
 	c.KeepEntries = cmp.Or(c.KeepEntries, DefaultKeepEntries)
+	c.EndedFor = cmp.Or(c.EndedFor, DefaultEndedFor)
 	c.CutEntries = cmp.Or(c.CutEntries, DefaultCutEntries)
 	return nil
 }
@@ -272,6 +275,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.keepTallies)
 	n.spawn(n.bringBranches)
 	n.spawn(n.keepTidy)
+	n.spawn(n.watchEnded)
 	n.takeCare()
 	return n.loop(ctx)
 }
@@ -296,6 +300,7 @@ func (n *Node) loop(ctx context.Context) error {
 			n.quit = done == nil && !n.leadsAny()
 		case <-beat.C:
 			n.beats.send()
+			n.raiseLevel()
 			n.reconcile()
 			n.askCounted()
 			n.offerEras()
@@ -412,7 +417,7 @@ func (n *Node) hear(from ident.BoxID, f frame) {
 func (n *Node) startGroup(rep *replica) error {
 	switch {
 	case rep.damaged:
-		n.spawn(func(ctx context.Context) { n.rebuild(ctx, rep) })
+		n.spawn(func(context.Context) { n.rebuild(rep.life, rep) })
 		return nil
 	case rep.lost:
 		n.spawn(func(context.Context) {

@@ -229,6 +229,11 @@ func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry) error {
 			return err
 		}
 	}
+	if e.Kind == entryCommand {
+		if err := g.mayPropose(e.Body); err != nil {
+			return err
+		}
+	}
 	b := e.encode()
 	if _, err := decodeEntry(b); err != nil { // applied, it would stop the shard everywhere
 		return err

@@ -326,6 +326,9 @@ func (s *Space) waitFor(life context.Context, p *pending) bool {
 // all is garbage since: it is offered without its chunks, so that the state, which
 // remembers it, can say so. To a state that does not, it is nothing without them.
 func (s *Space) offer(ctx context.Context, w catalog.Write) (result, error) {
+	if s.n.removed(s.id) {
+		return result{write: catalog.Outcome{Status: catalog.NotFound}}, nil
+	}
 	holders, err := s.spread(ctx, w.Op.Content)
 	if errors.Is(err, chunk.ErrMissing) && !s.accepts(w.ID.Inc) {
 		holders, err = nil, nil

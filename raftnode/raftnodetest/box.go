@@ -85,7 +85,7 @@ func (b *Box) Start() error {
 		Box: b.Key.BoxID(), Dir: b.dir, Log: log, Chunks: chunks, Net: b.c.Mesh.Join(b.Key.BoxID()),
 		Logger: logger, PromoteAfter: b.c.cfg.PromoteAfter, Known: b.c.known(), FS: b.fs(),
 		KeepEntries: b.c.cfg.KeepEntries, CutEntries: b.c.cfg.CutEntries,
-		SweepEvery: b.c.cfg.SweepEvery, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
+		SweepEvery: b.c.cfg.SweepEvery, EndedFor: b.c.cfg.EndedFor, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
 	}
 	var node *raftnode.Node
 	if b.Before != nil {

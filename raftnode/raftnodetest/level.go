@@ -10,6 +10,11 @@ import (
 
 // Reads has the box tell the circle which level of formats it reads. One that has not is of the first.
 func (b *Box) Reads(ctx context.Context, level uint64) error {
+	return b.Set(ctx, func(s *directory.BoxSettings) { s.Reads = level })
+}
+
+// Set changes the settings of the box.
+func (b *Box) Set(ctx context.Context, change func(*directory.BoxSettings)) error {
 	n, err := b.Running()
 	if err != nil {
 		return err
@@ -22,10 +27,10 @@ func (b *Box) Reads(ctx context.Context, level uint64) error {
 	if err != nil {
 		return err
 	}
-	set.Settings.Reads = level
+	change(&set.Settings)
 	out, err := n.Command(ctx, directory.Command{SetBox: &set})
 	if err == nil && out.Code != directory.Done {
-		err = fmt.Errorf("%s reads level %d: %s", b.Name, level, out.Code)
+		err = fmt.Errorf("settings of %s: %s", b.Name, out.Code)
 	}
 	return err
 }

@@ -30,6 +30,7 @@ type Config struct {
 	CutEntries   uint64
 	SweepEvery   time.Duration
 	GarbageAfter time.Duration
+	EndedFor     time.Duration
 	Logger       *slog.Logger // nil: none
 
 	// Dir is where the boxes' folders are; empty: a folder of the test. With OnDisk they hold
@@ -263,8 +264,7 @@ func (b *Box) Retire(ctx context.Context) error {
 	if err := b.left(ctx, false); err != nil {
 		return err
 	}
-	leaving := directory.SetBox{Settings: directory.BoxSettings{Leaving: true}}
-	if _, err := b.Node.Command(ctx, directory.Command{SetBox: &leaving}); err != nil {
+	if err := b.Set(ctx, func(s *directory.BoxSettings) { s.Leaving = true }); err != nil {
 		return err
 	}
 	if err := b.left(ctx, true); err != nil {

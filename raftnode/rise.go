@@ -1,0 +1,88 @@
+package raftnode
+
+import (
+	"crypto/rand"
+	"errors"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+)
+
+// Only a SetBox raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
+// leader's: it alone can know the state that an entry will meet, and say settings again without undoing a change.
+// All of this is on the loop.
+
+var errUnapplied = errors.New("what the boxes read is not settled")
+
+// raiseLevel has the level rise once the last old box has left.
+func (n *Node) raiseLevel() {
+	g := n.groups[ident.CircleShard]
+	if g == nil || !g.leads() || !g.allApplied() {
+		return
+	}
+	var again directory.SetBox
+	var ripe, mixed bool
+	err := n.Directory(func(v directory.View) error {
+		again.Settings = v.BoxSettings(n.cfg.Box)
+		mixed = again.Settings.Reads > v.Level() && v.Roster().Active(n.cfg.Box)
+		ripe = mixed && v.Ripe()
+		return nil
+	})
+	if err == nil && mixed && g.withoutDoubt() && ripe {
+		c := directory.Command{By: n.cfg.Box, SetBox: &again}
+		rand.Read(c.ID[:])
+		g.saySettings(c)
+	}
+}
+
+// mayPropose keeps a command out of the log that a box could not read, whatever its proposer took the level to be.
+// One that may raise the level waits until it is sure what all boxes read.
+func (g *group) mayPropose(body []byte) error {
+	c, err := directory.DecodeCommand(body)
+	switch level := g.n.Level(); {
+	case err != nil:
+		return err
+	case c.Level() > level:
+		return ErrOldBox
+	case level == 1 && c.SetBox != nil && c.SetBox.Settings.Reads > 1 && !(g.allApplied() && g.withoutDoubt()):
+		return errUnapplied
+	}
+	return nil
+}
+
+// allApplied reports whether the state here is that which the leader's next entry will meet.
+func (g *group) allApplied() bool {
+	if g.dirty {
+		g.ready() // tail does not count what was proposed a moment ago
+	}
+	return g.rep.failure() == nil && appliedIndex(g.rep.state) >= g.tail
+}
+
+// withoutDoubt reports whether no box counts with what it read before it was admitted again, and else sees to that.
+func (g *group) withoutDoubt() bool {
+	var doubts []directory.Command
+	err := g.n.Directory(func(v directory.View) error {
+		doubts = v.Doubts()
+		return v.Err()
+	})
+	if err != nil {
+		return false
+	}
+	for _, c := range doubts {
+		g.saySettings(c)
+	}
+	return len(doubts) == 0
+}
+
+// saySettings proposes a SetBox that nobody waits for: what is lost is said again at a later beat.
+func (g *group) saySettings(c directory.Command) {
+	c.Time = max(g.n.now().UnixMilli(), c.SetBox.Settings.Updating) // never refused, whatever clock set Updating
+	b, err := directory.EncodeCommand(c)
+	if err == nil {
+		g.touch()
+		err = g.rn.Propose(entry{Kind: entryCommand, Body: b}.encode())
+	}
+	if err != nil {
+		g.n.log.Debug("settings not said again", "box", c.By.Short(), "err", err)
+	}
+}
