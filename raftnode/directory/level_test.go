@@ -28,6 +28,8 @@ func ofLevelTwo(m member) []Command {
 		{PutLink: &PutLink{Link{Hash: [32]byte{1}, Space: siteID, Node: [16]byte{1}, Look: true, By: m.account}, 1, brought}},
 		{DropLink: &DropLink{siteID, [32]byte{1}}},
 		{ReadRefusal: &ReadRefusal{m.id(), m.account}},
+		{ResetKeeper: &ResetKeeper{Account: m.account, Password: []byte{1}, Key: otherKey(), SealedKey: []byte{1}}},
+		{DropPetition: &DropPetition{Account: m.account}},
 		{Admit: &Admit{Reads: 2}},
 		{SetBox: &SetBox{BoxSettings{Refusals: map[ident.AccountID]Refusal{m.account: {}}}}},
 		{SetBox: &SetBox{BoxSettings{Room: map[ident.AccountID]int64{m.account: 0}}}},
@@ -71,7 +73,7 @@ func TestEveryFieldHasItsLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 192; got != want {
+	if want := 202; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }
