@@ -279,7 +279,7 @@ func (s *Space) send(life context.Context, p *pending) {
 		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
-		if err == nil && !res.again() && s.takes(p, res.write) {
+		if err == nil && !res.again() && (s.takes(p, res.write) || s.n.removed(s.id)) {
 			s.settled(life, p, res)
 			return
 		}
