@@ -19,6 +19,7 @@ var (
 	errForked  = errors.New("the circle has parted: both sides went on without each other")
 	errStolen  = errors.New("this box was marked as stolen")
 	errLeft    = errors.New("this box has left the circle")
+	errAway    = errors.New("not in reach")
 	errNoNews  = errors.New("no news")
 	errTooLong = errors.New("the chain does not end")
 )
@@ -29,7 +30,7 @@ func (h *Home) lookAround(ctx context.Context) error {
 	if mine == nil {
 		return errNoNews
 	}
-	if self, _ := mine.Box(h.cfg.Key.BoxID()); self.Status == roster.StatusRetired {
+	if self, _ := mine.Box(h.cfg.Key.BoxID()); hasLeft(self) {
 		return errLeft
 	}
 	last := errNoNews
@@ -52,7 +53,7 @@ func (h *Home) lookAround(ctx context.Context) error {
 func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	then, admit, giveWay := mine, []byte(nil), false
 	for range maxRounds {
-		r, err := h.exchangeTelling(ctx, box, call{Circle: mine.Circle(), Len: then.Len(), Head: then.Head(), Admit: admit, Pick: h.picked()})
+		r, err := h.exchange(ctx, box, call{Circle: mine.Circle(), Len: then.Len(), Head: then.Head(), Admit: admit, Pick: h.picked()})
 		switch {
 		case err != nil:
 			return err
@@ -74,7 +75,8 @@ func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) err
 		switch {
 		case self.Status == roster.StatusStolen:
 			return errStolen
-		case self.Status == roster.StatusRetired: // it did not hear that it was let go
+		case hasLeft(self): // it did not hear that it was let go
+			h.setOutcast(nil)
 			h.cfg.Ahead(then)
 			return errLeft
 		case giveWay && then.Active(self.ID):
@@ -94,6 +96,11 @@ func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) err
 		admit = roster.Encode(h.admission(then, self, box))
 	}
 	return errTooLong
+}
+
+// hasLeft reports whether a box is out on purpose: only an invitation brings it back.
+func hasLeft(b roster.Box) bool {
+	return b.Status == roster.StatusRetired || b.Status == roster.StatusParted
 }
 
 func (h *Home) revOf(r *roster.State) uint64 {
@@ -161,26 +168,24 @@ func (h *Home) leaveBranch(ctx context.Context, r *roster.State, at reply) error
 	return nil
 }
 
-// exchangeTelling makes a call, and tells with an admission which level this box reads. A box of
-// level 1 hangs up at that, and need not know: it is asked again without.
-func (h *Home) exchangeTelling(ctx context.Context, box ident.BoxID, c call) (reply, error) {
-	if c.Admit != nil {
-		telling := c
-		telling.Reads = h.cfg.Reads()
-		if r, err := h.exchange(ctx, box, telling); err == nil {
-			return r, nil
-		}
+// exchange makes a call, and tells which level this box reads. A box of level 1 hangs up
+// at that, and need not know: it is asked again without.
+func (h *Home) exchange(ctx context.Context, box ident.BoxID, c call) (reply, error) {
+	telling := c
+	telling.Reads = h.cfg.Reads()
+	r, err := h.callOnce(ctx, box, telling)
+	if err == nil || errors.Is(err, errAway) {
+		return r, err
 	}
-	return h.exchange(ctx, box, c)
+	return h.callOnce(ctx, box, c)
 }
 
-// exchange makes one call.
-func (h *Home) exchange(ctx context.Context, box ident.BoxID, c call) (r reply, err error) {
+func (h *Home) callOnce(ctx context.Context, box ident.BoxID, c call) (r reply, err error) {
 	ctx, end := context.WithTimeout(ctx, callFor)
 	defer end()
 	s, err := h.cfg.Host.Open(ctx, box, protocol)
 	if err != nil {
-		return r, err
+		return r, fmt.Errorf("%w: %w", errAway, err)
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()

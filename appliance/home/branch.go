@@ -149,8 +149,12 @@ func (h *Home) Keep(house string, key ident.Key) error {
 // done the same.
 func (h *Home) visit(ctx context.Context) error {
 	mine := h.roster()
-	if p := h.Parted(); p != nil && !slices.ContainsFunc(p.theirs.Members(), func(b roster.Box) bool { return !mine.Active(b.ID) }) {
-		h.setParted(nil) // all of them are home
+	awaited := func(b roster.Box) bool {
+		here, _ := mine.Box(b.ID)
+		return !mine.Active(b.ID) && !here.Status.ShutOut()
+	}
+	if p := h.Parted(); p != nil && !slices.ContainsFunc(p.theirs.Members(), awaited) {
+		h.setParted(nil) // all of them are home, or never will be
 	}
 	if mine.Era() == 0 {
 		return nil
@@ -219,7 +223,10 @@ func (h *Home) meet(ctx context.Context, box ident.BoxID, mine *roster.State) (*
 		return nil, err
 	}
 	weBegan, theyBegan := mine.Era() > base.Era(), theirs.Era() > base.Era()
-	switch {
+	switch self, _ := theirs.Box(h.cfg.Key.BoxID()); {
+	case self.Status == roster.StatusParted: // each side stays what it is: there is nothing to pick
+		h.setParted(nil)
+		return nil, errLeft
 	case weBegan && !theyBegan && r.Together: // most of those from before went on without a takeover
 		h.setParted(nil)
 		return theirs, nil

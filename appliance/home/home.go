@@ -8,6 +8,10 @@
 // belongs to those, whoever else has gone on without them. But where this side went on
 // alone, it looks for those that it gave up: if most of the circle as it was is there, it
 // comes home to them; if they went on alone, too, a person picks (Keep).
+//
+// A box gets as much of the chain as it reads: one that is too old learns that it is out,
+// and the rest when it is updated. One that has retired, or parted as a friend, learns
+// that, and asks nobody to let it in.
 package home
 
 import (

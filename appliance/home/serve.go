@@ -33,7 +33,7 @@ type call struct {
 	Admit  []byte         `cbor:"4,keyasint,omitempty"` // roster.Change: an admission by this box, signed by the asker
 	Probe  bool           `cbor:"5,keyasint,omitempty"` // only whether the chains have parted there
 	Pick   *signedPick    `cbor:"6,keyasint,omitempty"` // what was picked of two sides, if something was
-	Reads  uint64         `cbor:"7,keyasint,omitempty"` // with Admit: the asker's level of formats; 0: the first
+	Reads  uint64         `cbor:"7,keyasint,omitempty"` // the asker's level of formats; 0: the first
 }
 
 // reply answers it.
@@ -92,12 +92,12 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 		if c.Probe {
 			return nil
 		}
-		news := v.Changes(uint64(c.Len), maxNews)
+		news := newsFor(v, box, c.Len, reads)
 		for _, n := range news {
 			r.News = append(r.News, roster.Encode(n))
 		}
 		r.Head, _ = mine.HeadAt(c.Len + len(news))
-		if mine.Active(from) {
+		if mine.Active(from) && c.Len+len(news) == mine.Len() {
 			r.Replica, r.Boxes = place(v, from)
 		}
 		return nil
@@ -117,6 +117,19 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 		}
 	}
 	return r, err
+}
+
+// newsFor returns the next changes that a box gets. They end before the first that it cannot
+// read, at which it would refuse them all; it was put out before that one, or the circle's level
+// had not risen. For a box that has parted they end with the parting.
+func newsFor(v directory.View, box roster.Box, from int, reads uint64) []roster.Change {
+	news := v.Changes(uint64(from), maxNews)
+	for i, c := range news {
+		if c.Kind.Level() > reads || box.Status == roster.StatusParted && uint64(from+i) >= box.Rev {
+			return news[:i]
+		}
+	}
+	return news
 }
 
 // place is where a member stands: its replica of the circle's shard, and who the others are.
@@ -147,10 +160,14 @@ func (h *Home) noteReturn(from ident.BoxID, encoded []byte, reads uint64, tooOld
 		return errNotForThis
 	}
 	mine := h.roster()
-	if box, _ := mine.Box(from); box.Status == roster.StatusRetired {
+	switch box, _ := mine.Box(from); {
+	case box.Status == roster.StatusParted && tooOld:
+		return nil // it cannot read that it has parted: it hears that it is out, and nobody is asked
+	case hasLeft(box):
 		return errLeft
 	}
-	if _, _, err := mine.Gather(change); err != nil {
+	// One that is too old has signed by a part of the chain, and signs anew when it is updated.
+	if _, _, err := mine.Gather(change); err != nil && (!tooOld || mine.Active(from)) {
 		return err
 	}
 	house, _ := mine.House(body.House)

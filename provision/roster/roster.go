@@ -80,9 +80,6 @@ const (
 	Part    Kind = 12 // boxes go their own way, as friends
 )
 
-// Level is the newest level of formats that has added kinds.
-const Level = 2
-
 // Level returns the level of formats that a program needs to treat k as this one does.
 func (k Kind) Level() uint64 {
 	if Hand <= k && k <= Part {
