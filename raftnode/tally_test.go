@@ -136,6 +136,9 @@ func TestAnHonestDiskIsNotSaidToForget(t *testing.T) {
 	inCircleOf(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b, space := c.Box("a"), c.Box("b"), newSpace(t, ctx, c, 3)
 		allWell(t, c.Rise(ctx, 2))
+		a.Stop() // the snapshot that it holds would keep its log from being cut
+		allWell(t, a.Start())
+		c.Said.Forget()
 		n := 0
 		write := func(files int) {
 			for range files {
@@ -144,12 +147,15 @@ func TestAnHonestDiskIsNotSaidToForget(t *testing.T) {
 				time.Sleep(700 * time.Millisecond)
 			}
 		}
-		for i, down := range []func(){b.Stop, b.Crash, b.CutPower} {
+		for i, down := range []func(){b.Stop, b.Crash, b.CutPower, b.CutPower} {
 			write(4)
 			down()
-			write(8 * i) // so many come as a snapshot
+			write(4 * i) // so many come as a snapshot
 			allWell(t, b.Start())
 			nobodyForgot(t, c, fmt.Sprint("start ", i))
+		}
+		if len(c.Said.Of("", "sending snapshot")) == 0 {
+			t.Error("no snapshot was sent")
 		}
 		b.CutPower()
 		c.Box("c").CutPower()

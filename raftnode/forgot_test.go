@@ -1,0 +1,28 @@
+package raftnode
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestWhatAFriendRemembersOfAReplica(t *testing.T) {
+	first := count{Shard: 7, Replica: 2, At: Position{3, 50}}
+	later := count{Shard: 7, Replica: 2, At: Position{4, 51}}
+	other := count{Shard: 7, Replica: 5, At: Position{1, 1}}
+	for name, tt := range map[string]struct {
+		next      count   // told in its second run
+		now, then []count // told back in that run, and in the third
+	}{
+		"less":           {count{Shard: 7, Replica: 2, At: Position{3, 40}}, []count{first}, []count{first}},
+		"more":           {later, nil, []count{later}},
+		"another number": {other, nil, []count{other}},
+		"given up":       {count{Shard: 7}, nil, nil},
+	} {
+		friend := newTallies(9)
+		friend.keep("box", 1, first)
+		friend.keep("box", 2, tt.next)
+		if now, then := friend.toldBefore("box", 2), friend.toldBefore("box", 3); !slices.Equal(now, tt.now) || !slices.Equal(then, tt.then) {
+			t.Errorf("%s: got %v, then %v", name, now, then)
+		}
+	}
+}
