@@ -21,6 +21,9 @@ func (n *Node) CommandAtAnyLevel(ctx context.Context, c directory.Command) error
 // FilesOf returns the names of a shard's states, notes and journals.
 func (n *Node) FilesOf(shard ident.ShardID) []string {
 	states, _ := vfs.OS{}.ReadDir(filepath.Join(n.cfg.Dir, "shards"))
+	for _, b := range n.unmerged() { // open, whether it has a name or not
+		states = append(states, filepath.Base(b.path))
+	}
 	journals, _ := n.cfg.FS.ReadDir(n.journalDir())
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
 }
