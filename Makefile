@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients phone name day nat fire levels e2e bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients phone name day nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -129,6 +129,9 @@ fire: build ## the scripted fire, with real processes; N=20 repeats it
 levels: ## two releases in one circle: upgraded box by box under load, one goes back, and none afterwards; an installed box follows releases
 	$(GO) test -count=1 -timeout 15m -v ./cmd/redhen/levels/ | grep -vE '^=== '
 
+million: ## a state of the first release with 1,000,000 files opens and switches; prints how long that takes
+	$(GO) test -count=1 -timeout 20m -v -run '^TestALargeStateSwitches$$' ./cmd/redhen/levels/ -files 1000000 | grep -vE '^=== '
+
 bench: ## figures, one per line: name value unit
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'
 
@@ -155,7 +158,7 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+night: test-vm million e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most

@@ -62,7 +62,7 @@ func (s *Space) Rules(ctx context.Context) (catalog.Rules, error) {
 		}
 	}
 	r, err := s.ask(ctx, readCallOf{Kind: readRules})
-	if err == nil && r.Rules.Level == catalog.Level && !r.Rules.Converting {
+	if err == nil && r.Rules.Final() {
 		s.rules.Store(&r.Rules)
 	}
 	return r.Rules, err

@@ -11,7 +11,7 @@ import (
 // and its time, which goes on here by the time that the box runs, whatever its wall shows.
 type reckoning struct {
 	mu    sync.Mutex // guards what follows
-	level uint64
+	rules catalog.Rules
 	last  catalog.Clock
 	time  int64     // the catalog's at that moment:
 	at    time.Time // zero before the first look
@@ -19,16 +19,21 @@ type reckoning struct {
 	wants bool
 }
 
-// learn looks at a state that has changed.
-func (k *reckoning) learn(v catalog.View, wall time.Time) {
+// learn looks at a state that has changed, and reports whether that has ended its switch to level 2.
+func (k *reckoning) learn(v catalog.View, wall time.Time) (switched bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.level = v.Level()
+	before := k.rules
+	k.rules = v.Rules()
 	k.due, k.wants = v.Due()
-	c := v.Clock()
-	if c == k.last && k.level >= 2 {
-		return
+	if c := v.Clock(); c != k.last || k.rules.Level < 2 { // at level 1 time may stand still
+		k.set(c, wall)
 	}
+	return k.rules.Final() && !before.Final()
+}
+
+// set goes on from the time of a write. It is called with k.mu held.
+func (k *reckoning) set(c catalog.Clock, wall time.Time) {
 	var reckoned int64
 	if k.last.Time != 0 {
 		ran := wall.Sub(k.at).Truncate(time.Millisecond) // what is left counts next time
@@ -55,7 +60,7 @@ func (r *replica) clock() catalog.Clock {
 func (r *replica) level() uint64 {
 	r.reckoning.mu.Lock()
 	defer r.reckoning.mu.Unlock()
-	return max(r.reckoning.level, 1)
+	return max(r.reckoning.rules.Level, 1)
 }
 
 // untidy reports whether the catalog waits for a Tidy.
@@ -63,7 +68,7 @@ func (r *replica) untidy() bool {
 	k, now := &r.reckoning, r.clock().Time
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.level < catalog.Level || k.wants && k.due <= now
+	return !k.rules.Final() || k.wants && k.due <= now
 }
 
 // stamp returns an encoded write as this leader puts it into the log: with the catalog's time,

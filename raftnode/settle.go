@@ -66,7 +66,9 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 		if err == nil && (result{write: out}).decided() { // the bytes of a refused one are kept, too
 			r.debt.expect(index, w.Op.Content, boxesOf(m, e.Holders))
 		}
-		r.reckoning.learn(catalog.View{Reader: tx}, r.n.now())
+		if r.reckoning.learn(catalog.View{Reader: tx}, r.n.now()) {
+			r.n.log.Info("space has switched", "shard", r.shard, "index", index)
+		}
 		if out.Index != index && !m.haveBytes(w.Op.Content, e.Holders) {
 			kept = min(kept, 1)
 		}

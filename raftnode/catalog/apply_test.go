@@ -336,8 +336,15 @@ func filled(t testing.TB, n int) *space {
 	return s
 }
 
+func BenchmarkPutAtLevel1(b *testing.B) { benchmarkPut(b, filled(b, 10000)) }
+
 func BenchmarkPut(b *testing.B) {
 	s := filled(b, 10000)
+	s.rise()
+	benchmarkPut(b, s)
+}
+
+func benchmarkPut(b *testing.B, s *space) {
 	dir := s.stat("/d").Node
 	layer := kv.NewLayer(s.state)
 	b.ReportAllocs()

@@ -15,6 +15,9 @@ type Rules struct {
 	Converted int64 `cbor:"3,keyasint,omitempty"`
 }
 
+// Final reports whether the state has the newest level, and nothing left to convert.
+func (r Rules) Final() bool { return r.Level == Level && !r.Converting }
+
 // Rules returns by which rules the state is kept.
 func (v View) Rules() Rules {
 	m := v.meta()
