@@ -99,6 +99,9 @@ func (g *group) changeVoters(want []placement.Replica) bool {
 	if len(leaving) > 0 && !g.mayLeave(target) {
 		return false
 	}
+	if len(leaving) == len(now) {
+		return g.swap(fit, nil, want) // no voter stays who could lead: first the new ones get their votes
+	}
 	if slices.Contains(leaving, g.id) {
 		return g.passOn(target)
 	}

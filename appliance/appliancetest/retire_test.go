@@ -134,3 +134,24 @@ func TestABoxThatIsNeededStays(t *testing.T) {
 		}
 	})
 }
+
+// A box that has the only copy of a space hands that on, though no other voter is there to lead.
+func TestABoxWithAnOnlyCopyRetires(t *testing.T) {
+	inCircle(t, func(t *testing.T, c houses) {
+		c.hill.Write("carl", "/only.txt", []byte("only"))
+		carl, err := c.hill.Circle().Account("carl")
+		if err = errors.Join(err, c.hill.Circle().SetCopies(t.Context(), "carl", 1)); err != nil {
+			t.Fatal(err)
+		}
+		lacks := func(b *appliancetest.Box) bool {
+			_, _, err := b.Node().StateHash(carl.Space)
+			return errors.Is(err, raftnode.ErrNoSpace)
+		}
+		c.Until("hill has the only copy", 5*time.Minute, func() bool { return lacks(c.oak) && lacks(c.mill) })
+		if err := retire(t, c.hill); err != nil {
+			t.Fatal(err)
+		}
+		c.hill.Burn()
+		c.oak.Holds("carl", "/only.txt", []byte("only"))
+	})
+}
