@@ -2,6 +2,7 @@ package levels
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -45,16 +46,24 @@ func TestTheLastOldBoxIsUpgraded(t *testing.T) {
 	l.alike(2, c.boxes...)
 }
 
-// Rule: the circle rises when its last old box leaves, which hands on what it alone held.
+// Rule: the circle rises when its last old box leaves. What that alone held came to the
+// others as a snapshot of the first release.
 func TestTheLastOldBoxLeaves(t *testing.T) {
 	slow(t)
-	c := found(t, buildFirst(t, "redhen"), 3)
+	old, now := buildFirst(t, "redhen"), build(t, "")
+	c := found(t, old, 3)
 	c.keepAtHome()
 	l := c.twinsAndLoad()
-	l.step(0, build(t, ""))
-	l.step(1, build(t, ""))
+	l.step(0, now)
+	l.step(1, now)
+	c.page(2, "/me/copies", url.Values{"copies": {"3"}}) // the first release cannot hand an only copy over
+	c.until("the new boxes hold its space", func() bool { return len(stateFiles(c.boxes[0])) == 3 && len(stateFiles(c.boxes[1])) == 4 })
+	l.alike(1, c.boxes...)
+	c.safe(3)
 	l.ends[2]()
-	must(t, c.boxes[2].Retire(t.Context(), api.Retire{Confirm: "box2"}, func(api.Retiring) {}))
+	ctx, end := context.WithTimeout(t.Context(), patience)
+	defer end()
+	must(t, c.boxes[2].Retire(ctx, api.Retire{Confirm: "box2"}, func(api.Retiring) {}))
 	l.switched(c.boxes[:2]...)
 	l.isAt(c.boxes[:2]...)
 }
@@ -63,10 +72,11 @@ func TestTheLastOldBoxLeaves(t *testing.T) {
 // arrives after the switch, once it is upgraded and home.
 func TestTheLastOldBoxIsGivenUp(t *testing.T) {
 	slow(t)
-	c := found(t, buildFirst(t, "redhen"), 3)
+	old, now := buildFirst(t, "redhen"), build(t, "")
+	c := found(t, old, 3)
 	l := c.twinsAndLoad()
-	l.step(0, build(t, ""))
-	l.step(1, build(t, ""))
+	l.step(0, now)
+	l.step(1, now)
 	c.boxes[2].Kill()
 	l.ends[2]()
 	for i, more := 0, 1; more > 0; i++ {
