@@ -58,6 +58,11 @@ func TestACardOfTheFirstReleaseComesAlong(t *testing.T) {
 	u.bakery(module, "-trust", u.keyFile("PUBLIC KEY", der))
 	m := u.boxWith(bake.Image(u.dir, u.of()))
 	u.takes(m, "one", number-testNumber+1, layout.B)
+	until(t, m, "its circle has the level of this release", func() bool {
+		var box struct{ Agreed uint64 }
+		text, _ := at(t, m, "anna", password).request(http.MethodGet, "/v1/box", nil)
+		return json.Unmarshal([]byte(text), &box) == nil && box.Agreed == layout.Level
+	})
 	u.takes(m, "two", number-testNumber+2, layout.A)
 	u.stays(m, "one", "two")
 }
