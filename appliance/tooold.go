@@ -42,7 +42,8 @@ func (a *Appliance) awaitUpdate(ctx context.Context) error {
 	group.Go(func() error { return ended("updates of friends", a.takeFromFriends(ctx)) })
 	group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.socket, api.OnlyUpdates(a.localDoor()))) })
 	if a.http != nil {
-		group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.http, a.updateDoors())) })
+		doors := a.air.atDoor(a.updateDoors(), a.claimed)
+		group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.http, doors)) })
 	}
 	return group.Wait()
 }

@@ -101,10 +101,8 @@ func (q *request) asLine(t ticket.Ticket, s *shownTicket) error {
 	}
 	b := q.ThisBox()
 	s.Link = t.LinkFrom(ticket.From{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
-	s.Message = q.Say("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "link", s.Link)
-	if s.Image != "" {
-		s.Message += "\n\n" + s.Image
-	}
+	s.Message = q.Say("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.Image, "link", s.Link)
+	s.Message = strings.Join(strings.Fields(s.Message), " ") // no gap where any image will do
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"time"
 
@@ -81,7 +82,7 @@ func (d *Desk) tooOld(ctx context.Context, v *visit, s p2p.Stream) error {
 		return d.cfg.Release(s)
 	}
 	d.log.Info("box is too old", "box", v.Box.Short(), "level", a.Reads())
-	d.noteOutdated(v.Ticket, &Outdated{Box: a.BoxName, House: a.HouseName, Gift: a.Gift, At: time.Now()})
+	d.noteOutdated(v, &Outdated{Box: a.BoxName, House: a.HouseName, Gift: a.Gift, At: time.Now()})
 	if !a.Gift {
 		return &Refusal{TooOld}
 	}
@@ -94,13 +95,17 @@ func (d *Desk) tooOld(ctx context.Context, v *visit, s p2p.Stream) error {
 	return errAgain
 }
 
-// noteOutdated remembers the last box that came with a ticket; nil: that was new enough.
-func (d *Desk) noteOutdated(ticket string, o *Outdated) {
+// noteOutdated remembers that a visitor was too old; nil: it was not. That takes the place of
+// what was known of its ticket, and of its house, which may have got another ticket meanwhile.
+func (d *Desk) noteOutdated(v *visit, o *Outdated) {
 	defer d.change()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.outdated[ticket] = o; o == nil {
-		delete(d.outdated, ticket)
+	maps.DeleteFunc(d.outdated, func(ticket string, was *Outdated) bool {
+		return ticket == v.Ticket || was.House == v.Application.HouseName
+	})
+	if o != nil {
+		d.outdated[v.Ticket] = o
 	}
 }
 

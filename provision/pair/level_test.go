@@ -45,11 +45,14 @@ func TestABoxThatIsTooOldDoesNotUseTheInviteUp(t *testing.T) {
 		if got := m.desk.Tickets()[0]; got.State != Open || got.Outdated == nil || got.Outdated.Box != "Mill" {
 			t.Fatalf("the ticket: %+v", got)
 		}
+		<-j.join(ctx, issue(t, m.desk, Terms{})) // as old, with another invite
 		j.reads = 2
 		done = j.join(ctx, tk)
 		p = waitPending(t, m)
-		if o := m.desk.Tickets()[0].Outdated; o != nil {
-			t.Errorf("still spoken of: %+v", o)
+		for _, got := range m.desk.Tickets() {
+			if got.Outdated != nil {
+				t.Errorf("still spoken of: %+v", got.Outdated)
+			}
 		}
 		if err := m.desk.Approve(ctx, p.Box); err != nil {
 			t.Fatal(err)

@@ -63,7 +63,7 @@ func (d *Desk) talk(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 	if v.Application.Reads() < d.cfg.Level() {
 		return d.tooOld(ctx, v, s)
 	}
-	d.noteOutdated(t.ID, nil)
+	d.noteOutdated(v, nil)
 	err = d.letIn(ctx, v, t.Waived || admitted(state, t, from), s)
 	if r := refused(err); r != nil && r.Code == TooOld {
 		return errAgain // the level rose meanwhile
