@@ -53,12 +53,15 @@ func (n *Node) openCare() (err error) {
 		Logger: n.log, Grace: n.cfg.GarbageAfter, Every: n.cfg.SweepEvery,
 		Full: func() bool { return errors.Is(n.cfg.Chunks.Spare(0), chunk.ErrFull) },
 	})
+	n.cfg.Net.Handle(serviceRelied, n.whenRunning(n.serveRelied))
+	n.cfg.Net.Handle(serviceRoom, n.whenRunning(n.serveRoom))
+	n.cfg.Net.Handle(serviceWeigh, n.whenRunning(n.serveWeigh))
 	return nil
 }
 
 // takeCare starts what runs beside people's work; each part ends with the Node.
 func (n *Node) takeCare() {
-	for _, part := range []func(context.Context) error{n.countChunks, n.care.clock.Run, n.care.scrub.Run, n.care.garbage.Run, n.keepMending, n.readNewest} {
+	for _, part := range []func(context.Context) error{n.countChunks, n.care.clock.Run, n.care.scrub.Run, n.care.garbage.Run, n.keepMending, n.readNewest, n.keepClearing, n.keepTelling} {
 		n.spawn(func(ctx context.Context) {
 			if err := part(ctx); err != nil {
 				n.log.Warn("care", "err", err)

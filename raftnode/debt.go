@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +25,8 @@ type debt struct {
 	scanned bool   // every content of the state has been looked at
 	scan    uint64 // grows when that must be done again
 	queue   []owed
-	paying  []owed // those of the queue that are being looked at
+	paying  []owed    // those of the queue that are being looked at
+	checked time.Time // when forgive looked last
 }
 
 // owed is one content that may lack chunks, and who had them when it was proposed.
@@ -32,7 +34,11 @@ type owed struct {
 	content manifest.Content
 	holders []ident.BoxID
 	index   uint64 // of its entry; zero when it was found in the state
+	old     bool   // it could not be had at the first try
 }
+
+// forgiveEvery is how often the whole state is read for debts that cannot be paid.
+const forgiveEvery = 5 * time.Minute
 
 func newDebt(rep *replica) *debt { return &debt{rep: rep, wake: make(chan struct{}, 1)} }
 
@@ -43,7 +49,7 @@ func (d *debt) expect(index uint64, c *manifest.Content, holders []ident.BoxID) 
 	}
 	d.mu.Lock()
 	first := d.scanned && len(d.queue)+len(d.paying) == 0
-	d.queue = append(d.queue, owed{*c, holders, index})
+	d.queue = append(d.queue, owed{content: *c, holders: holders, index: index})
 	d.mu.Unlock()
 	d.kick()
 	if first {
@@ -56,6 +62,7 @@ func (d *debt) rescan() {
 	d.mu.Lock()
 	d.scanned = false
 	d.scan++
+	d.checked = time.Time{}
 	d.mu.Unlock()
 	d.kick()
 }
@@ -105,10 +112,55 @@ func (d *debt) run(ctx context.Context) {
 		case <-again:
 		}
 		pause = 0
+		d.forgive()
 		if !d.look() || !d.pay(ctx) {
 			pause = debtRetry
 		}
 	}
+}
+
+// recheck has forgive look at its next chance.
+func (d *debt) recheck() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.checked = time.Time{}
+}
+
+// forgive drops old debts of contents that have ended: nobody may have them any more.
+func (d *debt) forgive() {
+	ended := map[manifest.Print]bool{}
+	applied := appliedIndex(d.rep.state)
+	due := func(o owed) bool { return o.old && o.index <= applied }
+	d.mu.Lock()
+	if time.Since(d.checked) >= forgiveEvery {
+		for _, o := range d.queue {
+			if due(o) {
+				ended[o.content.Print()], d.checked = true, time.Now()
+			}
+		}
+	}
+	d.mu.Unlock()
+	if len(ended) == 0 {
+		return
+	}
+	err := d.rep.state.View(func(r kv.Reader) error {
+		v := catalog.View{Reader: r}
+		if v.Emptying() {
+			d.recheck()
+		}
+		for c := range v.Contents() {
+			if len(c.Chunks) > 0 {
+				delete(ended, c.Print())
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return // all is owed still
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.queue = slices.DeleteFunc(d.queue, func(o owed) bool { return due(o) && ended[o.content.Print()] })
 }
 
 // look goes through the whole state once if that is due.
@@ -148,6 +200,10 @@ func (d *debt) pay(ctx context.Context) bool {
 	var left []owed
 	for i, o := range queue {
 		if err := d.fetch(ctx, o); err != nil {
+			if errors.Is(err, chunk.ErrFull) && !o.old {
+				d.rep.n.clearSoon()
+			}
+			o.old = true
 			left = append(left, o)
 			if ctx.Err() != nil {
 				left = append(left, queue[i+1:]...)
@@ -172,6 +228,9 @@ func (d *debt) pay(ctx context.Context) bool {
 // fetch brings all chunks of a content here.
 func (d *debt) fetch(ctx context.Context, o owed) error {
 	n := d.rep.n
+	if o.old && n.room.promised() {
+		return chunk.ErrFull
+	}
 	from := n.sources(d.rep.shard, o.holders)
 	if o.content.Depth > 0 { // first those that list the others
 		if err := n.bring(ctx, from, o.content.Chunks); err != nil {

@@ -134,6 +134,14 @@ var mutants = []mutant{{
 	before: "		if why := rep.unsettled(); why != \"\" {",
 	after:  "		if why := rep.unsettled(); why != \"\" && !mistaken(NAME) {",
 }, {
+	name: "clear without asking the others", story: "TestClearingLeavesWhatIsOnItsWay", file: "survey.go",
+	before: "	silent = n.askRelied(ctx, tell)",
+	after:  "	if !mistaken(NAME) {\n		silent = n.askRelied(ctx, tell)\n	}",
+}, {
+	name: "clear without a barrier", story: "TestClearingLeavesWhatWasPushed", file: "survey.go",
+	before: "	if err := n.upToDate(ctx, reps); err != nil {",
+	after:  "	if mistaken(NAME) {\n	} else if err := n.upToDate(ctx, reps); err != nil {",
+}, {
 	name: "trust what a disk confirmed", story: "TestWhatADiskOnlyConfirmedIsFetchedAgain", file: "care.go",
 	before: "	for _, h := range n.cfg.Chunks.Newest(newestFor) {",
 	after:  "	for _, h := range n.cfg.Chunks.Newest(newestFor) {\n		if mistaken(NAME) {\n			break\n		}",

@@ -130,6 +130,7 @@ type Node struct {
 	branches []*branch // states that were put aside and are not home yet
 
 	care care
+	room *room
 
 	turn      atomic.Uint64 // to take turns, and to tell tries apart
 	following atomic.Bool   // the circle shard will be followed soon
@@ -168,6 +169,7 @@ func newNode(cfg Config) (*Node, error) {
 		cfg:      cfg,
 		log:      cfg.Logger,
 		mail:     newMail(),
+		room:     newRoom(),
 		boot:     rand.Uint64(),
 		groups:   map[ident.ShardID]*group{},
 		unbegun:  map[ident.ShardID]bool{},

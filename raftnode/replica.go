@@ -48,6 +48,9 @@ type replica struct {
 	damaged bool // the state must be fetched
 	lost    bool // the votes are lost: another place is needed
 
+	trimmed     atomic.Bool // nothing was removed for good since the state gave its room back
+	untrimmable atomic.Bool // it could not
+
 	readable bool // of whoever looks for that place: what can be read of the lost log was used
 
 	rest struct { // what undecided returned last

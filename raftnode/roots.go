@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"sync"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -30,7 +30,7 @@ const (
 	rootCatalogs = "catalogs"
 )
 
-// needed tells each chunk that something on this box needs; an error says that it
+// needed tells each chunk that something on this box needs, once for each use; an error says that it
 // is not known.
 func (n *Node) needed(ctx context.Context, tell func(chunk.Hash)) error {
 	forgets := ""
@@ -48,7 +48,7 @@ func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Ha
 		}
 		return tell
 	}
-	n.care.uploads.each(of(rootUploads))
+	n.care.uploads.each(false, of(rootUploads))
 	if err := n.neededByBranches(ctx, of(rootBranches)); err != nil {
 		return fmt.Errorf("%s: %w", rootBranches, err)
 	}
@@ -70,18 +70,27 @@ func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Ha
 	return nil
 }
 
-// walk tells each chunk of a content; its listings must be here.
+// walk tells each chunk of a content.
 func (n *Node) walk(ctx context.Context, c *manifest.Content, tell func(chunk.Hash)) error {
 	if c == nil || len(c.Chunks) == 0 {
 		return nil
 	}
-	for h, err := range manifest.Walk(ctx, *c, n.getLocal) {
+	for h, err := range manifest.Walk(ctx, *c, n.listing) {
 		if err != nil {
 			return err
 		}
 		tell(h)
 	}
 	return ctx.Err()
+}
+
+// listing reads a chunk that lists others. A full disk may have had no room for it: then another box has it.
+func (n *Node) listing(ctx context.Context, h chunk.Hash) ([]byte, error) {
+	b, err := n.cfg.Chunks.Get(h)
+	if !errors.Is(err, chunk.ErrMissing) {
+		return b, err
+	}
+	return n.exchange.Get(ctx, slices.DeleteFunc(n.others(), func(box ident.BoxID) bool { return !n.canAsk(box) }), h)
 }
 
 // neededByJournals tells what the unsettled writes of this box need, journaled or not.
@@ -158,11 +167,12 @@ func (n *Node) neededByState(ctx context.Context, state *kv.Store, tell func(chu
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			for _, h := range c.Chunks {
-				tell(h)
-			}
 			if c.Depth > 0 {
 				listed = append(listed, c)
+				continue
+			}
+			for _, h := range c.Chunks {
+				tell(h)
 			}
 		}
 		return nil
@@ -176,46 +186,6 @@ func (n *Node) neededByState(ctx context.Context, state *kv.Store, tell func(chu
 		}
 	}
 	return nil
-}
-
-// uploads is the chunks of uploads that run: nothing else names them yet.
-type uploads struct {
-	mu   sync.Mutex
-	held map[*upload]bool
-}
-
-// upload is one of them. It is pinned until its content is named by nobody or by a
-// write: an upload may take longer than garbage waits.
-type upload struct{ hs []chunk.Hash }
-
-func (u *uploads) begin() *upload {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	one := &upload{}
-	u.held[one] = true
-	return one
-}
-
-func (u *uploads) add(one *upload, h chunk.Hash) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	one.hs = append(one.hs, h)
-}
-
-func (u *uploads) end(one *upload) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	delete(u.held, one)
-}
-
-func (u *uploads) each(tell func(chunk.Hash)) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for one := range u.held {
-		for _, h := range one.hs {
-			tell(h)
-		}
-	}
 }
 
 // Why nothing may be removed now.
@@ -242,6 +212,11 @@ func (n *Node) keepsAll(ctx context.Context) error {
 			return fmt.Errorf("%w: shard %s %s", errUnsettled, shard, why)
 		}
 	}
+	return n.nothingMoves(ctx)
+}
+
+// nothingMoves asks the loop for snapshotsMove.
+func (n *Node) nothingMoves(ctx context.Context) error {
 	done := make(chan error, 1)
 	n.mail.put(func() { done <- n.snapshotsMove() })
 	select {

@@ -69,6 +69,9 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 		if r.reckoning.learn(catalog.View{Reader: tx}, r.n.now()) {
 			r.n.log.Info("space has switched", "shard", r.shard, "index", index)
 		}
+		if err == nil && w.Op.Kind == catalog.Purge {
+			r.purged()
+		}
 		if out.Index != index && !m.haveBytes(w.Op.Content, e.Holders) {
 			kept = min(kept, 1)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -201,32 +200,6 @@ func (s *Space) here() *replica {
 		return nil
 	}
 	return rep
-}
-
-// Upload stores what r gives as chunks here, and begins to bring them to the
-// houses that vote. Memory is bounded, whatever the size. Nothing refers to the
-// content until a Write does.
-func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
-	if err := s.n.cfg.Chunks.Spare(0); err != nil { // a small one would need no chunk
-		return manifest.Content{}, fmt.Errorf("upload: %w", err)
-	}
-	ahead := s.n.pushAhead(s.id)
-	defer ahead.stop()
-	pins := &s.n.care.uploads
-	pin := pins.begin()
-	defer pins.end(pin)
-	c, err := manifest.Build(ctx, r, func(_ context.Context, b []byte) (chunk.Hash, error) {
-		h, err := s.n.cfg.Chunks.Put(b)
-		if err == nil {
-			pins.add(pin, h)
-			ahead.add(h)
-		}
-		return h, err
-	})
-	if err != nil {
-		return manifest.Content{}, fmt.Errorf("upload: %w", err)
-	}
-	return c, nil
 }
 
 // Open reads a content: from the chunks here, each missing or damaged one from

@@ -11,6 +11,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/exchange"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/transport"
@@ -66,6 +67,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if err != nil {
 		return out, 0, err
 	}
+	s.n.care.uploads.named(op.Content)
 	s.n.spawn(func(life context.Context) { s.send(life, p) })
 	return s.answer(ctx, p, insist)
 }
@@ -284,6 +286,8 @@ func (s *Space) send(life context.Context, p *pending) {
 			return
 		}
 		switch {
+		case errors.Is(err, exchange.ErrFull):
+			s.roomElsewhere(life, w)
 		case err != nil && life.Err() == nil:
 			s.n.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.write.Status == catalog.Unresolved && time.Since(began) > orphanAfter:
@@ -490,7 +494,7 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.boxes[id] == p.box })
 		if p.err == nil {
 			holders = append(holders, m.replicasOf(p.box)...)
-		} else {
+		} else if !errors.Is(last, exchange.ErrFull) { // that can be helped
 			last = fmt.Errorf("%w: %w", ErrApart, p.err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"iter"
 	"log/slog"
+	"math"
 	"os"
 	"path"
 	"strconv"
@@ -66,10 +67,13 @@ type Store struct {
 	losses  *losses
 	fresh   atomic.Pointer[sync.Map] // the chunks written since Open, until Newest was asked
 
+	writing sync.RWMutex // see book
+	booked  atomic.Int64 // bytes that are being written
+
 	condemned *condemned // has its own lock
 
 	// leaseMu guards leases, and makes Remove and Lease exclude each other:
-	// Invariant: no chunk that Lease has reported is removed before its lease ends.
+	// Invariant: no chunk that Lease has reported is removed before its lease ends, or its holder lets go (Watch).
 	leaseMu sync.Mutex
 	leases  leases
 }
@@ -157,9 +161,11 @@ func (s *Store) put(h Hash, b []byte) error {
 	if _, err := s.read(h); err == nil {
 		return s.syncFolder(f)
 	}
-	if err := s.Spare(int64(len(b))); err != nil {
+	done, err := s.book(int64(len(b)))
+	if err != nil {
 		return err
 	}
+	defer done()
 	if err := f.make(s.cfg.FS); err != nil {
 		return asFull(err)
 	}
@@ -179,13 +185,39 @@ func (s *Store) put(h Hash, b []byte) error {
 
 // Spare returns ErrFull when n more bytes would be too many for the disk.
 func (s *Store) Spare(n int64) error {
-	if s.cfg.Room == nil {
-		return nil
-	}
-	if free, err := s.cfg.Room(); err == nil && free < n+s.cfg.Reserve {
-		return fmt.Errorf("%w: %d bytes are free", ErrFull, free)
+	if lacks := s.Lacks(n); lacks > 0 {
+		return fmt.Errorf("%w: %d bytes too many", ErrFull, lacks)
 	}
 	return nil
+}
+
+// Lacks returns how many bytes must leave the disk for n more to have room; zero when that is not known.
+func (s *Store) Lacks(n int64) int64 {
+	if s.cfg.Room == nil {
+		return 0
+	}
+	free, err := s.cfg.Room()
+	if err != nil {
+		return 0
+	}
+	return max(0, min(n, math.MaxInt64-s.cfg.Reserve)+s.cfg.Reserve-free)
+}
+
+// book returns ErrFull, or keeps room for n bytes until done is called. Near the end of the
+// room one chunk is written at a time: else each would count on the same bytes.
+func (s *Store) book(n int64) (done func(), err error) {
+	s.writing.RLock()
+	if s.Lacks(s.booked.Add(n)) == 0 {
+		return func() { s.booked.Add(-n); s.writing.RUnlock() }, nil
+	}
+	s.booked.Add(-n)
+	s.writing.RUnlock()
+	s.writing.Lock()
+	if err := s.Spare(n); err != nil {
+		s.writing.Unlock()
+		return nil, err
+	}
+	return s.writing.Unlock, nil
 }
 
 // writeTemp writes and syncs a temporary file in the folder that its name will be

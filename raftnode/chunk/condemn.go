@@ -32,12 +32,14 @@ type condemned struct {
 	size  int64      // of file
 	live  int64      // size of file when it was last written anew
 	since map[Hash]int64
+
+	watches map[*Watch]bool
 }
 
 // openCondemned reads the list. One that is damaged anywhere is forgotten as a
 // whole, since what is gone from it may be a rescue; garbage then waits anew.
 func openCondemned(cfg Config) (*condemned, error) {
-	c := &condemned{fs: cfg.FS, name: path.Join(cfg.Dir, "condemned"), since: map[Hash]int64{}}
+	c := &condemned{fs: cfg.FS, name: path.Join(cfg.Dir, "condemned"), since: map[Hash]int64{}, watches: map[*Watch]bool{}}
 	b, err := readFile(c.fs, c.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
@@ -103,6 +105,11 @@ func (s *Store) Rescue(hs ...Hash) error {
 	c := s.condemned
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for w := range c.watches {
+		for _, h := range hs {
+			w.seen[h] = true
+		}
+	}
 	back := slices.DeleteFunc(slices.Clone(hs), func(h Hash) bool { return c.since[h] == 0 })
 	if len(back) == 0 && !c.torn {
 		return nil
@@ -153,15 +160,8 @@ func (s *Store) Remove(h Hash, since int64) error {
 	if at := c.since[h]; at == 0 || at > since {
 		return fmt.Errorf("remove chunk %v: %w", h, ErrRescued)
 	}
-	f := s.folder(h)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	err := f.remove(s.cfg.FS, f.name(h), func() error { return s.cfg.FS.Remove(f.name(h)) })
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove chunk %v: %w", h, err)
-	}
 	// It stays condemned until it comes again: its name may come back by a crash.
-	return nil
+	return s.unlink(h)
 }
 
 // Forget drops from the list of the condemned what is not here.

@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -20,13 +21,18 @@ import (
 // the Unix epoch, and reports which of them are here and on disk. The others are
 // promised too, should they come. On return the promise is on disk; a lease only ever gets longer.
 func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
+	return s.LeaseTo(Anybody, hs, until)
+}
+
+// LeaseTo is Lease for somebody who can be asked whether he still relies on it; see Watch.
+func (s *Store) LeaseTo(who Holders, hs []Hash, until int64) (have []bool, err error) {
 	if s.stopped.Load() {
 		return nil, fmt.Errorf("lease chunks: %w", ErrStopped)
 	}
 	if err := s.Rescue(hs...); err != nil {
 		return nil, fmt.Errorf("lease chunks: %w", err)
 	}
-	if err := s.lease(hs, until); err != nil {
+	if err := s.lease(who, hs, until); err != nil {
 		return nil, fmt.Errorf("lease chunks: %w", asFull(err))
 	}
 	have = make([]bool, len(hs))
@@ -41,10 +47,28 @@ func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
 	return have, nil
 }
 
-func (s *Store) lease(hs []Hash, until int64) error {
+func (s *Store) lease(who Holders, hs []Hash, until int64) error {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
-	return s.leases.extend(hs, until, s.cfg.Now())
+	now := s.cfg.Now()
+	holders := make([]Holders, len(hs))
+	for i, h := range hs {
+		holders[i] = s.leases.holders(h, now) | who
+	}
+	if err := s.leases.extend(hs, until, now); err != nil {
+		return err
+	}
+	for i, h := range hs {
+		s.leases.to[h] = holders[i]
+	}
+	return nil
+}
+
+// LeasedTo returns who has a lease of the chunk that is running.
+func (s *Store) LeasedTo(h Hash) Holders {
+	s.leaseMu.Lock()
+	defer s.leaseMu.Unlock()
+	return s.leases.holders(h, s.cfg.Now())
 }
 
 // Leased reports whether a lease of the chunk is running.
@@ -78,10 +102,11 @@ type leases struct {
 	size int64    // of file
 	live int64    // size of file when it was last written anew
 	ends map[Hash]int64
+	to   map[Hash]Holders // not in the file
 }
 
 func openLeases(cfg Config) (leases, error) {
-	l := leases{fs: cfg.FS, name: path.Join(cfg.Dir, "leases"), ends: map[Hash]int64{}}
+	l := leases{fs: cfg.FS, name: path.Join(cfg.Dir, "leases"), ends: map[Hash]int64{}, to: map[Hash]Holders{}}
 	b, err := readFile(l.fs, l.name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return leases{}, err
@@ -127,6 +152,13 @@ func leaseRecords(b []byte) iter.Seq[[]byte] {
 // holds reports whether a lease of h runs.
 func (l *leases) holds(h Hash, now time.Time) bool { return l.ends[h] > now.UnixMilli() }
 
+func (l *leases) holders(h Hash, now time.Time) Holders {
+	if !l.holds(h, now) {
+		return 0
+	}
+	return cmp.Or(l.to[h], Anybody)
+}
+
 // extend makes the leases of hs end at until, or later where they already do.
 func (l *leases) extend(hs []Hash, until int64, now time.Time) error {
 	var longer []Hash
@@ -171,6 +203,7 @@ func (l *leases) rewrite(now time.Time) error {
 		return err
 	}
 	maps.DeleteFunc(l.ends, func(_ Hash, end int64) bool { return end <= now.UnixMilli() })
+	maps.DeleteFunc(l.to, func(h Hash, _ Holders) bool { return l.ends[h] == 0 })
 	var b []byte
 	for _, h := range slices.SortedFunc(maps.Keys(l.ends), Hash.Compare) {
 		b = appendLease(b, h, l.ends[h])

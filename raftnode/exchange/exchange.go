@@ -60,9 +60,9 @@ type Chunks interface {
 	// PutNamed verifies and stores a chunk; on return it is on disk.
 	PutNamed(h chunk.Hash, b []byte) error
 	Has(h chunk.Hash) bool
-	// Lease promises to keep chunks, also those yet to come, until a time in
+	// LeaseTo promises to keep chunks, also those yet to come, until a time in
 	// milliseconds since the Unix epoch, and reports which are on disk.
-	Lease(hs []chunk.Hash, until int64) ([]bool, error)
+	LeaseTo(who chunk.Holders, hs []chunk.Hash, until int64) ([]bool, error)
 }
 
 var _ Chunks = (*chunk.Store)(nil)

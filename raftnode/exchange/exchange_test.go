@@ -96,7 +96,7 @@ func (m *memory) Has(h chunk.Hash) bool {
 	return m.chunks[h] != nil
 }
 
-func (m *memory) Lease(hs []chunk.Hash, until int64) (have []bool, err error) {
+func (m *memory) LeaseTo(_ chunk.Holders, hs []chunk.Hash, until int64) (have []bool, err error) {
 	for _, h := range hs {
 		have = append(have, m.Has(h))
 		m.mu.Lock()

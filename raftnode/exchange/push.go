@@ -57,13 +57,13 @@ func (x *Exchange) ask(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (ha
 	return a.Have, nil
 }
 
-func (x *Exchange) serveHave(_ context.Context, _ ident.BoxID, f *flow) error {
+func (x *Exchange) serveHave(_ context.Context, from ident.BoxID, f *flow) error {
 	for {
 		var q question
 		if err := f.read(&q); err != nil {
 			return clean(err)
 		}
-		have, err := x.cfg.Chunks.Lease(q.Hashes, q.until(x.cfg.Now()))
+		have, err := x.cfg.Chunks.LeaseTo(chunk.Holder(string(from)), q.Hashes, q.until(x.cfg.Now()))
 		if err != nil {
 			x.cfg.Logger.Warn("lease chunks for another box", "err", err)
 		}
@@ -82,7 +82,7 @@ func clean(err error) error {
 }
 
 // Push brings chunks of this box to another. It returns nil only when the other
-// box has said of every one that it is on disk there; it keeps them for 7 days at least. What
+// box has said of every one that it is on disk there; it keeps them for 7 days, or until this box lets go. What
 // arrived before an error need not be sent again by the next Push. ErrFull and
 // ErrRefused are the other box's; chunk.ErrMissing and chunk.ErrDamaged are of our own chunks.
 func (x *Exchange) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {

@@ -6,6 +6,8 @@
 // chunk: then the chunk store has rescued it, and does not remove it (see
 // chunk.Store.Remove). It does not know what needs chunks, nor when that can be
 // known: both are told to it.
+//
+// Where room is needed now, Clear asks everybody instead of waiting, and a Scale says what else would make some.
 package garbage
 
 import (

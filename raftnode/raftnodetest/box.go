@@ -39,6 +39,7 @@ type Box struct {
 	ended   atomic.Pointer[error]
 	gone    chan struct{} // closed when the Node ends
 	jump    atomic.Int64  // seconds by which its clock on the wall is wrong
+	limit   atomic.Int64  // see SetRoom
 	stop    func()
 }
 
@@ -76,7 +77,7 @@ func (b *Box) Start() error {
 	if err != nil {
 		return err
 	}
-	chunks, err := chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, "chunks"), Now: b.now, Logger: logger})
+	chunks, err := chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, "chunks"), Now: b.now, Logger: logger, Room: b.room})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,99 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"redhen/provision/ident"
+)
+
+const (
+	// tightBytes: from a disk with less room, what was removed for good goes at once.
+	tightBytes = 10 << 30
+	// trimFor is how long the trimming of one state file may take.
+	trimFor = 5 * time.Minute
+)
+
+// clearAway removes garbage at once, unless so many bytes have room.
+func (n *Node) clearAway(ctx context.Context, bytes int64) error {
+	if err := n.room.clearing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer n.room.clearing.Release(1)
+	for try := 0; try < 3 && n.cfg.Chunks.Lacks(bytes) > 0; try++ {
+		spared, err := n.care.garbage.Clear(ctx, n.survey)
+		if err != nil {
+			return err
+		}
+		if n.cfg.Chunks.Lacks(bytes) > 0 {
+			n.trimStates(ctx)
+		}
+		if spared == 0 { // else whoever looked at them may have let go by now
+			break
+		}
+	}
+	return nil
+}
+
+// trimStates gives back the room of small files that have ended: their bytes lay in the states.
+func (n *Node) trimStates(ctx context.Context) {
+	for shard, rep := range n.held() {
+		if shard == ident.CircleShard || rep.trimmed.Swap(true) {
+			continue
+		}
+		ctx, end := context.WithTimeout(ctx, trimFor)
+		err := rep.state.Trim(ctx)
+		end()
+		if rep.untrimmable.Store(err != nil); err != nil {
+			rep.trimmed.Store(errors.Is(err, errors.ErrUnsupported))
+			n.log.Info("state keeps its size", "shard", shard, "err", err)
+		}
+	}
+}
+
+// purged is told that something was removed for good.
+func (r *replica) purged() {
+	r.trimmed.Store(false)
+	r.debt.recheck()
+	r.n.clearSoon()
+}
+
+// clearSoon has garbage go if the disk is tight.
+func (n *Node) clearSoon() {
+	select {
+	case n.room.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// keepClearing does so, and tries ever more seldom while nothing may go. It takes a fifth of the time at most.
+func (n *Node) keepClearing(ctx context.Context) error {
+	var again <-chan time.Time
+	for wait := time.Second; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-n.room.wanted:
+			wait = time.Second
+		case <-again:
+			wait = min(2*wait, time.Hour)
+		}
+		began := time.Now()
+		if err := n.clearAway(ctx, tightBytes); err != nil {
+			n.log.Debug("garbage stays", "err", err)
+			again = time.After(wait)
+			continue
+		}
+		again = nil
+		pause(ctx, 4*time.Since(began))
+	}
+}
+
+// pause waits for a time, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

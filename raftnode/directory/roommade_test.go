@@ -1,0 +1,23 @@
+package directory
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func FuzzRoomMadeFitsARow(f *testing.F) {
+	f.Add("IMG_0001.jpg", uint16(1000))
+	f.Add(strings.Repeat("x", 255), uint16(20))
+	f.Add("a\n\xff", uint16(2))
+	f.Fuzz(func(t *testing.T, name string, n uint16) {
+		if name == "" || strings.Contains(name, "/") {
+			return
+		}
+		e := RoomMade{Whose: "00000000000000aa", Names: slices.Repeat([]string{name}, int(n))}.Entry()
+		r, _ := e.RoomMade()
+		if err := e.check(); err != nil || len(r.Names)+r.More != int(n) || slices.ContainsFunc(r.Names, func(s string) bool { return s != name }) {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}

@@ -1,0 +1,45 @@
+package garbage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"redhen/raftnode/chunk"
+)
+
+// Survey tells each chunk that is needed here, once for each use, and each that those rely on
+// to whom chunks are leased. It returns who of them could not be asked. An error says that it is not known.
+type Survey func(ctx context.Context, tell func(chunk.Hash)) (silent chunk.Holders, err error)
+
+// Clear removes at once what a survey does not tell of, but for what is leased to the silent. It
+// returns how many more chunks it spared, because somebody came to rely on them meanwhile.
+func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err error) {
+	watch := c.cfg.Chunks.Watch() // first: who relies on a chunk is in the survey, or seen here
+	defer watch.End()
+	n, _ := c.cfg.Chunks.Usage()
+	needed := newMarks(2*n + 4096) // roomy: for each chunk that stays by chance, somebody's file may go
+	silent, err := survey(ctx, needed.add)
+	if err != nil {
+		return 0, fmt.Errorf("what is needed is not known: %w", err)
+	}
+	for h := range c.cfg.Chunks.All() {
+		if ctx.Err() != nil {
+			break
+		}
+		if needed.has(h) {
+			continue
+		}
+		switch err := watch.Remove(h, silent); {
+		case err == nil:
+			c.mu.Lock()
+			c.last.Removed++
+			c.mu.Unlock()
+		case errors.Is(err, chunk.ErrRescued):
+			spared++
+		case !errors.Is(err, chunk.ErrLeased):
+			return spared, err
+		}
+	}
+	return spared, ctx.Err()
+}

@@ -1,0 +1,19 @@
+package raftnodetest
+
+import "errors"
+
+// SetRoom leaves the box room for so many more bytes of chunks. Unlike on a full Disk, all
+// else can still be written, as it can into the reserve of a real box.
+func (b *Box) SetRoom(bytes int64) {
+	_, used := b.Chunks.Usage()
+	b.limit.Store(max(1, used+bytes))
+}
+
+func (b *Box) room() (int64, error) {
+	limit := b.limit.Load()
+	if limit == 0 {
+		return 0, errors.ErrUnsupported
+	}
+	_, used := b.Chunks.Usage()
+	return limit - used, nil
+}

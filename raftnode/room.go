@@ -1,0 +1,218 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/manifest"
+	"redhen/raftnode/transport"
+)
+
+// serviceRoom is the service, of level 2, by which a box clears its garbage away for a content,
+// and says what else would have to go.
+const serviceRoom = "redhen/room/1"
+
+const (
+	roomTries   = 16               // rounds of making room for the same bytes
+	roomFor     = 10 * time.Minute // another box may look so long for it
+	roomKept    = 15 * time.Second // old debts leave it to the write for which it was made
+	roomRefused = time.Minute      // houses that had none are not asked for as much again
+)
+
+// ErrRoomLater says that no room can be made now: houses are away, or copies on the move.
+var ErrRoomLater = errors.New("no room can be made now")
+
+// ErrTooLittle says that removed files went for an upload that did not fit in the end.
+var ErrTooLittle = errors.New("the room that was made is too little")
+
+var errNoRoom = errors.New("what was removed would not make enough room")
+
+// room is what a box needs to make room on full disks.
+type room struct {
+	clearing *semaphore.Weighted // held while garbage is cleared away; after the two below
+	here     *semaphore.Weighted // held while room is made at this box
+	there    *semaphore.Weighted // held while it is made at others; guards refused
+	refused  map[ident.ShardID]refusal
+	wanted   chan struct{}             // see clearSoon
+	made     atomic.Pointer[time.Time] // when a write found room last
+	untold   untold
+}
+
+// refusal says that the houses of a space had no room for so many bytes.
+type refusal struct {
+	size int64
+	at   time.Time
+}
+
+func newRoom() *room {
+	return &room{
+		clearing: semaphore.NewWeighted(1), here: semaphore.NewWeighted(1), there: semaphore.NewWeighted(1),
+		refused: map[ident.ShardID]refusal{}, wanted: make(chan struct{}, 1), untold: untold{news: make(chan struct{}, 1)},
+	}
+}
+
+// promised reports whether what is free was just made so for a write.
+func (r *room) promised() bool {
+	at := r.made.Load()
+	return at != nil && time.Since(*at) < roomKept
+}
+
+// need is the room that a write asks for, in bytes: step now, and none unless all can be had.
+type need struct{ step, all int64 }
+
+// findRoom clears garbage away, and returns what of a person's removed files must go besides.
+func (n *Node) findRoom(ctx context.Context, author ident.AccountID, want need) (rows []leaving, err error) {
+	if err := n.clearAway(ctx, want.step); err != nil {
+		return nil, err
+	}
+	if n.cfg.Chunks.Lacks(want.step) > 0 {
+		if rows, err = n.choose(ctx, author, want); err != nil {
+			return nil, err
+		}
+	}
+	n.room.made.Store(new(time.Now()))
+	return rows, nil
+}
+
+// makeRoom makes room on the disk here, and reports whether removed files went for it.
+func (n *Node) makeRoom(ctx context.Context, author ident.AccountID, want need) (went bool, err error) {
+	if err := n.room.here.Acquire(ctx, 1); err != nil {
+		return false, err
+	}
+	defer n.room.here.Release(1)
+	rows, err := n.findRoom(ctx, author, want)
+	if err != nil || len(rows) == 0 {
+		return false, err
+	}
+	if err := n.letGo(ctx, author, rows); err != nil {
+		return false, err
+	}
+	return true, n.clearAway(ctx, want.step)
+}
+
+// whyNoRoom turns an error of makeRoom into what people can do something about.
+func (n *Node) whyNoRoom(err error) error {
+	switch {
+	case n.Level() < 2:
+		return ErrOldBox
+	case errors.Is(err, errNoRoom), errors.Is(err, chunk.ErrFull):
+		return err
+	}
+	return fmt.Errorf("%w: %v", ErrRoomLater, err)
+}
+
+// letGo removes rows for good, and has the diary name them.
+func (n *Node) letGo(ctx context.Context, author ident.AccountID, rows []leaving) error {
+	for len(rows) > 0 && ctx.Err() == nil {
+		space, op := rows[0].Space, catalog.Op{Kind: catalog.Purge}
+		var names []string
+		for ; len(rows) > 0 && rows[0].Space == space && len(names) < catalog.MaxPurge; rows = rows[1:] {
+			op.Purge, names = append(op.Purge, rows[0].Mark), append(names, rows[0].Name)
+		}
+		out, _, err := n.Space(space).Write(context.WithoutCancel(ctx), author, op, 0)
+		if err != nil || out.Status != catalog.Done {
+			return cmp.Or(err, errNoRoom)
+		}
+		n.room.untold.add(author, names)
+	}
+	return ctx.Err()
+}
+
+// roomCall asks for room for a person's content.
+type roomCall struct {
+	Author  ident.AccountID  `cbor:"1,keyasint"`
+	Content manifest.Content `cbor:"2,keyasint"`
+}
+
+// roomElsewhere makes room for a write at as many voters as a majority needs: those where least must go.
+func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
+	r, size := s.n.room, w.Op.Content.Size
+	if r.there.Acquire(ctx, 1) != nil {
+		return
+	}
+	defer r.there.Release(1)
+	if last := r.refused[s.id]; size >= last.size && time.Since(last.at) < roomRefused {
+		return
+	}
+	rows, err := s.askForRoom(ctx, roomCall{w.Author, *w.Op.Content})
+	if err == nil {
+		err = s.n.letGo(ctx, w.Author, rows)
+	}
+	if err != nil {
+		s.n.log.Debug("no room in other houses", "shard", s.id, "err", err)
+		r.refused[s.id] = refusal{size, time.Now()}
+	}
+}
+
+// askForRoom returns what must go for a majority of the voters to have room.
+func (s *Space) askForRoom(ctx context.Context, call roomCall) (rows []leaving, err error) {
+	m := s.membership()
+	holders := m.replicasOf(s.n.cfg.Box)
+	chosen := map[leaving]bool{}
+	for _, o := range s.n.roomOffers(ctx, s.pushOrder(m), call) {
+		for _, row := range o.rows {
+			if !chosen[row] {
+				chosen[row], rows = true, append(rows, row)
+			}
+		}
+		if holders = append(holders, m.replicasOf(o.box)...); m.heldByMajority(holders) {
+			return rows, nil
+		}
+	}
+	return nil, errNoRoom
+}
+
+// roomOffer says that a box has room once the rows are gone.
+type roomOffer struct {
+	box  ident.BoxID
+	rows []leaving
+}
+
+// roomOffers returns the offers of boxes, the shortest first.
+func (n *Node) roomOffers(ctx context.Context, boxes []ident.BoxID, call roomCall) []roomOffer {
+	ctx, end := context.WithTimeout(ctx, roomFor)
+	defer end()
+	offers := make([]roomOffer, len(boxes))
+	var all sync.WaitGroup
+	for i, box := range boxes {
+		all.Go(func() {
+			if rows, err := askList[leaving](ctx, n, box, serviceRoom, call); err == nil {
+				offers[i] = roomOffer{box, rows}
+			}
+		})
+	}
+	all.Wait()
+	slices.SortStableFunc(offers, func(a, b roomOffer) int { return len(a.rows) - len(b.rows) })
+	return slices.DeleteFunc(offers, func(o roomOffer) bool { return o.box == "" })
+}
+
+func (n *Node) serveRoom(ctx context.Context, _ ident.BoxID, s transport.Stream) {
+	serveList(n, s, func(call roomCall) ([]leaving, error) {
+		rest, missing := call.Content.Size, map[chunk.Hash]bool{}
+		if call.Content.Depth > 0 { // its listings
+			rest += (rest/chunk.Size + 1) * int64(len(chunk.Hash{}))
+		}
+		err := n.walk(ctx, &call.Content, func(h chunk.Hash) {
+			size := n.cfg.Chunks.SizeOf(h)
+			if rest -= size; size == 0 {
+				missing[h] = true
+			}
+		})
+		if err != nil || len(missing) == 0 {
+			return nil, err
+		}
+		rest = min(rest, int64(len(missing))*chunk.Size)
+		return n.findRoom(ctx, call.Author, need{rest, rest})
+	})
+}

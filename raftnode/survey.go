@@ -1,0 +1,218 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/kv"
+	"redhen/raftnode/transport"
+)
+
+// serviceRelied is the service, of level 2, by which a box says which chunks are on their way
+// there: of all that it has leased, it relies on these alone.
+const serviceRelied = "redhen/relied/1"
+
+// surveyWait is how long a survey waits for the replicas here: an election fits into it.
+const surveyWait = 10 * time.Second
+
+// survey is a garbage.Survey. It follows the way of a content, which may begin at another box:
+// what was on its way there and is no more was committed before that box answered, and so is in the
+// catalog here after the barrier.
+func (n *Node) survey(ctx context.Context, tell func(chunk.Hash)) (silent chunk.Holders, err error) {
+	if err := n.underWay(ctx, tell); err != nil {
+		return 0, err
+	}
+	silent = n.askRelied(ctx, tell)
+	reps := n.held()
+	if err := n.upToDate(ctx, reps); err != nil {
+		return 0, err
+	}
+	if err := n.needed(ctx, tell); err != nil {
+		return 0, err
+	}
+	return silent, n.holdsJust(ctx, reps)
+}
+
+// held returns the replicas of this box.
+func (n *Node) held() map[ident.ShardID]*replica {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.replicas)
+}
+
+// underWay tells the chunks that are on their way into a catalog.
+func (n *Node) underWay(ctx context.Context, tell func(chunk.Hash)) error {
+	n.care.uploads.each(true, tell)
+	if err := n.neededByJournals(ctx, tell); err != nil {
+		return err
+	}
+	for shard, rep := range n.held() {
+		if shard == ident.CircleShard {
+			continue
+		}
+		if err := errors.Join(rep.failure(), rep.neededByLog(ctx, tell)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// upToDate waits until the replicas have all that was committed, and have let go of what was removed for good.
+func (n *Node) upToDate(ctx context.Context, reps map[ident.ShardID]*replica) error {
+	var all errgroup.Group
+	for shard, rep := range reps {
+		all.Go(func() error {
+			if rep.failure() != nil || !rep.members.Load().heldByMajority(rep.heard()) {
+				return fmt.Errorf("%w: shard %s is stopped or apart", errUnsettled, shard)
+			}
+			soon, end := context.WithTimeout(ctx, surveyWait)
+			defer end()
+			if err := n.barrier(soon, shard); err != nil || shard == ident.CircleShard {
+				return err
+			}
+			return rep.emptied(ctx)
+		})
+	}
+	return all.Wait()
+}
+
+// emptied waits for the steps in which folders and older versions end, as long as they come.
+func (r *replica) emptied(ctx context.Context) error {
+	for {
+		applied, left := appliedIndex(r.state), false
+		err := r.state.View(func(rd kv.Reader) error {
+			left = catalog.View{Reader: rd}.Emptying()
+			return nil
+		})
+		if err != nil || !left {
+			return err
+		}
+		soon, end := context.WithTimeout(ctx, surveyWait)
+		err = r.reach(soon, applied+1)
+		end()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// holdsJust says why these replicas may not be all that this box answers for.
+func (n *Node) holdsJust(ctx context.Context, reps map[ident.ShardID]*replica) error {
+	if aside := n.Damaged(); len(aside) > 0 {
+		return fmt.Errorf("shard %s: %w", aside[0].Space, ErrJournalDamaged)
+	}
+	if !maps.Equal(reps, n.held()) {
+		return fmt.Errorf("%w: replicas came or went", errUnsettled)
+	}
+	if err := n.nothingMoves(ctx); err != nil {
+		return err
+	}
+	return n.Directory(func(v directory.View) error {
+		for _, space := range v.Spaces() {
+			p, _ := v.Placement(space.ID)
+			for _, r := range p.Replicas {
+				if r.Box == n.cfg.Box && reps[space.ID] == nil {
+					return fmt.Errorf("%w: shard %s is yet to begin here", errUnsettled, space.ID)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// canAsk reports whether a box has the services of level 2, and may be in reach.
+func (n *Node) canAsk(box ident.BoxID) bool {
+	n.mu.Lock()
+	last := n.heard[box]
+	n.mu.Unlock()
+	return min(n.now().Sub(last), n.now().Sub(n.opened)) < apartAfter && n.levelOf(box) >= 2
+}
+
+// askRelied tells what is on its way at the other boxes, and returns those that did not say.
+func (n *Node) askRelied(ctx context.Context, tell func(chunk.Hash)) (silent chunk.Holders) {
+	ctx, end := context.WithTimeout(ctx, surveyWait)
+	defer end()
+	var mu sync.Mutex // guards tell and silent
+	var all sync.WaitGroup
+	for _, box := range n.others() {
+		all.Go(func() {
+			hs, err := askList[chunk.Hash](ctx, n, box, serviceRelied, struct{}{})
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				silent |= chunk.Holder(string(box))
+			}
+			for _, h := range hs {
+				tell(h)
+			}
+		})
+	}
+	all.Wait()
+	return silent
+}
+
+func (n *Node) serveRelied(ctx context.Context, _ ident.BoxID, s transport.Stream) {
+	serveList(n, s, func(struct{}) (hs []chunk.Hash, err error) {
+		err = n.underWay(ctx, func(h chunk.Hash) { hs = append(hs, h) })
+		return hs, err
+	})
+}
+
+// Limits of a list that one box gives another.
+const (
+	listPart = 1024
+	maxParts = 4096
+)
+
+// askList asks a box of level 2 a question whose answer is a list: in parts, the last one empty.
+func askList[T any](ctx context.Context, n *Node, box ident.BoxID, service string, question any) (list []T, err error) {
+	if !n.canAsk(box) {
+		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), ErrApart)
+	}
+	s, err := n.cfg.Net.Dial(ctx, box, service)
+	if err != nil {
+		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), err)
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, func() { s.Reset() })()
+	for err = wire.Write(s, question); err == nil; {
+		var part []T
+		if err = wire.Read(s, 0, &part); err == nil && len(part) == 0 {
+			return list, nil
+		}
+		if list = append(list, part...); len(list) > maxParts*listPart {
+			err = wire.ErrTooLarge
+		}
+	}
+	return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), err)
+}
+
+// serveList answers askList. After an error the list has no end.
+func serveList[Q, T any](n *Node, s transport.Stream, answer func(Q) ([]T, error)) {
+	var question Q
+	var list []T
+	err := readCall(s, &question)
+	if err == nil {
+		list, err = answer(question)
+	}
+	for _, part := range append(slices.Collect(slices.Chunk(list, listPart)), []T{}) {
+		if err == nil {
+			err = errors.Join(s.SetDeadline(time.Now().Add(callFor)), wire.Write(s, part))
+		}
+	}
+	if err != nil {
+		n.log.Debug("no answer", "err", err)
+	}
+}

@@ -1,0 +1,69 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+)
+
+// tellEvery is the longest pause between two rows of the diary about room that was made.
+const tellEvery = 5 * time.Minute
+
+// untold is the names of what went to make room, until the diary has them.
+type untold struct {
+	news chan struct{}
+
+	mu    sync.Mutex
+	names map[ident.AccountID][]string
+}
+
+func (u *untold) add(whose ident.AccountID, names []string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.names == nil {
+		u.names = map[ident.AccountID][]string{}
+	}
+	u.names[whose] = append(u.names[whose], names...)
+	select {
+	case u.news <- struct{}{}:
+	default:
+	}
+}
+
+func (u *untold) take() map[ident.AccountID][]string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	names := u.names
+	u.names = nil
+	return names
+}
+
+// keepTelling writes them into the diary: at once, and ever more seldom while more come, so
+// that a thousand photos do not push everything else out of it.
+func (n *Node) keepTelling(ctx context.Context) error {
+	var began, last time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-n.room.untold.news:
+		}
+		if time.Since(last) > time.Minute {
+			began = time.Now()
+		}
+		for whose, names := range n.room.untold.take() {
+			c := directory.Command{Diary: directory.RoomMade{Whose: whose, Names: names}.Entry()}
+			rand.Read(c.ID[:])
+			for _, err := n.Command(ctx, c); err != nil && ctx.Err() == nil; _, err = n.Command(ctx, c) {
+				n.log.Debug("diary", "err", err)
+				pause(ctx, retryMax)
+			}
+		}
+		pause(ctx, min(time.Second+time.Since(began)/4, tellEvery))
+		last = time.Now()
+	}
+}

@@ -1,0 +1,211 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/garbage"
+	"redhen/raftnode/manifest"
+)
+
+const (
+	// roomStep is how many bytes of room are made ahead for an upload of known length: it may
+	// break off, or its next chunks may be here already.
+	roomStep = 64 << 20
+	// nameWithin is how long a content waits for its Write when its caller has gone.
+	nameWithin = time.Minute
+)
+
+// Upload is UploadFor of nobody: no removed file goes for it.
+func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
+	return s.UploadFor(ctx, "", r, 0)
+}
+
+// UploadFor stores what r gives as chunks here, and begins to bring them to the
+// houses that vote. Memory is bounded, whatever the size. The content waits for
+// a Write as long as ctx lasts, but no longer than garbage does.
+//
+// On a full disk garbage goes, and then what the author has removed; none of that when size,
+// the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrFull,
+// with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold.
+func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
+	u := &upload{n: s.n, author: author, size: size, body: r, ahead: s.n.pushAhead(s.id), puts: semaphore.NewWeighted(manifest.InFlight)}
+	defer u.ahead.stop()
+	pins := &s.n.care.uploads
+	pins.begin(u)
+	c, err := manifest.Build(ctx, u, u.put)
+	if err == nil && len(c.Chunks) == 0 && !u.broke {
+		u.size = c.Size
+		err = u.withRoom(ctx, c.Size, func() error { return s.n.cfg.Chunks.Spare(0) })
+	}
+	if err != nil || u.broke || len(c.Chunks) == 0 {
+		pins.end(u)
+	} else {
+		pins.await(ctx, u, c, cmp.Or(s.n.cfg.GarbageAfter, garbage.DefaultGrace))
+	}
+	if u.noRoom != nil && u.stored.Load() > 0 {
+		s.n.clearSoon() // it has filled the disk
+	}
+	if u.went && errors.Is(err, chunk.ErrFull) {
+		err = fmt.Errorf("%w: %w", ErrTooLittle, err)
+	}
+	if err != nil {
+		return manifest.Content{}, fmt.Errorf("upload: %w", err)
+	}
+	return c, nil
+}
+
+// upload is one that runs, or whose content waits for its name.
+type upload struct {
+	n      *Node
+	author ident.AccountID
+	size   int64
+	body   io.Reader
+	broke  bool // the body did
+	ahead  *ahead
+
+	puts   *semaphore.Weighted // one for each chunk that is being stored, all while room is made
+	stored atomic.Int64        // bytes
+	made   int64               // bytes of room that it has asked for; guarded by puts
+	went   bool                // removed files did for it; guarded by puts
+	noRoom error               // why it gets no more; guarded by puts
+
+	// Guarded by uploads.mu.
+	hs      []chunk.Hash
+	content *manifest.Content // nil while it runs
+	stop    func()            // of what ends its waiting
+}
+
+// Read reads the body.
+func (u *upload) Read(b []byte) (int, error) {
+	n, err := u.body.Read(b)
+	u.broke = u.broke || err != nil && err != io.EOF
+	return n, err
+}
+
+func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
+	err = u.withRoom(ctx, int64(len(b)), func() error {
+		if h, err = u.n.cfg.Chunks.Put(b); err != nil {
+			return err
+		}
+		u.n.care.uploads.add(u, h)
+		if !u.n.cfg.Chunks.Has(h) { // cleared away before it was pinned
+			if err := u.n.cfg.Chunks.PutNamed(h, b); err != nil {
+				return err
+			}
+		}
+		u.stored.Add(int64(len(b)))
+		u.ahead.add(h)
+		return nil
+	})
+	return h, err
+}
+
+// withRoom stores n bytes, and makes room for them when there is none.
+func (u *upload) withRoom(ctx context.Context, n int64, store func() error) error {
+	if err := u.puts.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	err := store()
+	u.puts.Release(1)
+	if !errors.Is(err, chunk.ErrFull) {
+		return err
+	}
+	if err := u.puts.Acquire(ctx, manifest.InFlight); err != nil {
+		return err
+	}
+	defer u.puts.Release(manifest.InFlight)
+	for try := 0; u.noRoom == nil; try++ { // other uploads may take the room
+		if err = store(); !errors.Is(err, chunk.ErrFull) || try == roomTries {
+			return err
+		}
+		went, why := u.n.makeRoom(ctx, u.author, u.needs(n))
+		if u.went = u.went || went; why != nil {
+			u.noRoom = fmt.Errorf("%w: %w", err, u.n.whyNoRoom(why))
+		} else if try > 0 {
+			pause(ctx, retryMin)
+		}
+	}
+	return u.noRoom
+}
+
+// needs says how much room is asked for when n bytes find none. The steps grow by an eighth: each costs
+// a look at all that the box keeps.
+func (u *upload) needs(n int64) need {
+	want := need{step: max(n, u.made/8), all: n}
+	if rest := u.size - u.stored.Load(); rest >= n {
+		want = need{step: min(rest, max(roomStep, want.step)), all: rest}
+	}
+	u.made += want.step
+	return want
+}
+
+// uploads is the chunks that nothing but an upload names yet.
+type uploads struct {
+	mu   sync.Mutex
+	held map[*upload]bool
+}
+
+func (u *uploads) begin(one *upload) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.held[one] = true
+}
+
+func (u *uploads) add(one *upload, h chunk.Hash) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	one.hs = append(one.hs, h)
+}
+
+func (u *uploads) end(one *upload) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	delete(u.held, one)
+}
+
+// await keeps an upload that is complete until it is named, or nobody will.
+func (u *uploads) await(ctx context.Context, one *upload, c manifest.Content, atMost time.Duration) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	over := time.AfterFunc(atMost, func() { u.end(one) })
+	stop := context.AfterFunc(ctx, func() { over.Reset(nameWithin) })
+	one.content, one.body, one.stop = &c, nil, func() { stop(); over.Stop() }
+}
+
+// named ends the waiting of a content: a write has it now.
+func (u *uploads) named(c *manifest.Content) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for one := range u.held {
+		if c != nil && one.content != nil && one.content.Equal(*c) {
+			one.stop()
+			delete(u.held, one)
+			return
+		}
+	}
+}
+
+// each tells the chunks of uploads that run, and if asked of those that wait for their names.
+func (u *uploads) each(waiting bool, tell func(chunk.Hash)) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for one := range u.held {
+		if one.content != nil && !waiting {
+			continue
+		}
+		for _, h := range one.hs {
+			tell(h)
+		}
+	}
+}
