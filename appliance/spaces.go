@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/space"
 	"redhen/appliance/status"
+	"redhen/appliance/trash"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/catalog"
@@ -28,6 +29,11 @@ type spaces struct {
 }
 
 func (a *Appliance) spaces() spaces { return spaces{a.node, room(a.cfg.Dir)} }
+
+func (a *Appliance) trash() trash.Trash {
+	open := func(sp directory.Space) trash.Store { return store{Space: a.node.Space(sp.ID)} }
+	return trash.Trash{Circle: a.node, Open: open, Now: a.now}
+}
 
 // Names returns the names of the spaces that an account may see.
 func (s spaces) Names(_ context.Context, account ident.AccountID) (names []string, err error) {
@@ -55,7 +61,7 @@ func (s spaces) view(name string, may func(directory.Space) bool) (fs *space.FS,
 			return space.ErrNotFound
 		}
 		files := s.node.Space(sp.ID)
-		fs = space.New(space.Config{Store: store{files}, Account: sp.Owner, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)})
+		fs = space.New(space.Config{Store: store{files, sp.Owner}, Account: sp.Owner, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)})
 		return nil
 	})
 	return fs, err
@@ -93,14 +99,31 @@ func (s spaces) OwnersView(name string) (*space.FS, error) {
 }
 
 // store is a space of the node with the errors that the doors know.
-type store struct{ *raftnode.Space }
+type store struct {
+	*raftnode.Space
+	author ident.AccountID // whose removed files make room for an upload
+}
 
 var _ space.Store = store{}
 
 // Upload stores bytes here.
 func (s store) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
-	c, err := s.Space.Upload(ctx, r)
+	c, err := s.UploadFor(ctx, s.author, r, space.Expected(r))
+	switch {
+	case errors.Is(err, raftnode.ErrTooLittle):
+		return c, fmt.Errorf("%w: %w", space.ErrFullStill, err)
+	case errors.Is(err, raftnode.ErrOldBox):
+		return c, fmt.Errorf("%w: %w", space.ErrFullOldBox, err)
+	case errors.Is(err, raftnode.ErrRoomLater):
+		return c, fmt.Errorf("%w: %w", space.ErrFullForNow, err)
+	}
 	return c, known(err)
+}
+
+// Weigh says what ends with removed files.
+func (s store) Weigh(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Print, int64, error) {
+	contents, frees, err := s.Space.Weigh(ctx, nodes)
+	return contents, frees, known(err)
 }
 
 // Write carries an operation out.
@@ -167,6 +190,7 @@ func known(err error) error {
 		journal.ErrFull:        space.ErrFull,
 		exchange.ErrFull:       space.ErrFull,
 		raftnode.ErrNeedsHouse: space.ErrNeedsHouse,
+		raftnode.ErrOldBox:     space.ErrOldBox,
 		raftnode.ErrApart:      space.ErrUnreachable,
 		raftnode.ErrNoSpace:    space.ErrUnreachable,
 		raftnode.ErrLate:       context.DeadlineExceeded,

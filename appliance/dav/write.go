@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,7 +27,8 @@ func (q *request) put() error {
 	if err := q.guard(target{path: q.path, member: errors.Is(err, space.ErrNotFound)}); err != nil {
 		return err
 	}
-	a, err := q.fs.Put(q.r.Context(), q.path, q.r.Body, opt)
+	expected, _ := strconv.ParseInt(q.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the Finder sends no other length
+	a, err := q.fs.Put(q.r.Context(), q.path, space.Expect(q.r.Body, expected), opt)
 	if err != nil {
 		return err
 	}

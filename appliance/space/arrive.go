@@ -21,7 +21,7 @@ import (
 // What people send by a page arrives: its bytes first, then its name. It never takes the
 // place of something else: two photos that are both called image.jpg are two photos.
 
-// Keep stores the bytes of r. No name leads to them yet: what Arrive does not name within a week may be removed.
+// Keep stores the bytes of r. No name leads to them yet: what Arrive does not name while ctx lasts, and within a week, may be removed.
 func (f *FS) Keep(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	return f.upload(ctx, r, 0)
 }

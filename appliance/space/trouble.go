@@ -3,6 +3,7 @@ package space
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"redhen/appliance/words"
@@ -27,6 +28,14 @@ var (
 	ErrNoLock = errors.New("no such lock")
 	// ErrFull: no room is left.
 	ErrFull = errors.New("no room left")
+	// ErrFullStill: none is left, although removed files went for it.
+	ErrFullStill = fmt.Errorf("%w still", ErrFull)
+	// ErrFullForNow: none is left, and none can be made until the houses are together again.
+	ErrFullForNow = fmt.Errorf("%w for now", ErrFull)
+	// ErrFullOldBox: none is left, and removed files make none until a box is updated.
+	ErrFullOldBox = fmt.Errorf("%w until a box is updated", ErrFull)
+	// ErrOldBox: a box of the circle must be updated first.
+	ErrOldBox = errors.New("a box must be updated first")
 	// ErrNeedsHouse: the caller insisted on more houses than are in reach.
 	ErrNeedsHouse = errors.New("needs one more house")
 	// ErrUnreachable: no box that holds the space answers.
@@ -112,6 +121,10 @@ func troubles() []trouble {
 		{ErrPrecondition, http.StatusPreconditionFailed, "changed"},
 		{ErrLocked, http.StatusLocked, "locked"},
 		{ErrNoLock, http.StatusConflict, "no-lock"},
+		{ErrFullStill, http.StatusInsufficientStorage, "full-still"},
+		{ErrFullForNow, http.StatusInsufficientStorage, "full-for-now"},
+		{ErrFullOldBox, http.StatusInsufficientStorage, "full-old-box"},
+		{ErrOldBox, http.StatusConflict, "old-box"},
 		{ErrFull, http.StatusInsufficientStorage, "full"},
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},

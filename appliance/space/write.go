@@ -258,7 +258,7 @@ func (f *FS) match(ctx context.Context, s slot, tag string, asked []string) (cat
 // upload stores the bytes, and tells a body that broke off from a disk that is full.
 func (f *FS) upload(ctx context.Context, r io.Reader, size int64) (manifest.Content, error) {
 	body := &watchedReader{r: r}
-	c, err := f.cfg.Store.Upload(ctx, body)
+	c, err := f.cfg.Store.Upload(ctx, Expect(body, max(size, Expected(r))))
 	switch {
 	case body.err != nil:
 		return c, fmt.Errorf("%w: %w", ErrCut, body.err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/words"
+	"redhen/provision/ident"
 	"redhen/raftnode/directory"
 )
 
@@ -43,11 +44,19 @@ type Line struct {
 	Lost string `json:"lost,omitempty"`
 }
 
-// Diary returns the newest lines, at most limit, the newest first.
-func (w *Watch) Diary(in *words.Words, limit int) (lines []Line, err error) {
+// Diary returns the newest lines that everybody may read, at most limit, the newest first.
+func (w *Watch) Diary(in *words.Words, limit int) ([]Line, error) {
+	return w.DiaryFor("", in, limit)
+}
+
+// DiaryFor is Diary with the lines that are for one person alone: those that name their files.
+func (w *Watch) DiaryFor(reader ident.AccountID, in *words.Words, limit int) (lines []Line, err error) {
 	now := w.cfg.Now()
 	err = w.cfg.Node.Directory(func(v directory.View) error {
 		for _, e := range toldOnce(v.Diary(directory.MaxDiary)) {
+			if r, ok := e.RoomMade(); ok && r.Whose != reader {
+				continue
+			}
 			if line, ok := Tell(in, inFull(v, e), now); ok && len(lines) < limit {
 				lines = append(lines, line)
 			}
@@ -125,6 +134,9 @@ func Tell(w *words.Words, e directory.Entry, now time.Time) (Line, bool) {
 
 // diaryPairs are what the words of a row may name: what it is about, and what is made of that.
 func diaryPairs(w *words.Words, e directory.Entry, now time.Time) (pairs []any) {
+	if r, ok := e.RoomMade(); ok {
+		return []any{"names", w.Names(r.Names, r.More)}
+	}
 	a := e.About
 	at := time.UnixMilli(e.Time)
 	since := number(a["since"], at)

@@ -26,6 +26,8 @@ type uploaded struct {
 
 // upload stores the files of a form in a folder, as they arrive.
 func (p place) upload() error {
+	body := &formBody{p.R.Body, p.R.ContentLength}
+	p.R.Body = body
 	mr, err := p.R.MultipartReader()
 	if err != nil {
 		return errors.Join(page.ErrTooLarge, err)
@@ -41,7 +43,7 @@ func (p place) upload() error {
 			break
 		}
 		if part.FileName() != "" {
-			p.store(&u, part)
+			p.store(&u, part, body.left)
 		}
 	}
 	if u.stored+u.same == 0 && !u.bad {
@@ -52,9 +54,22 @@ func (p place) upload() error {
 	return p.backTo(p.path, u.note(p))
 }
 
-func (p place) store(u *uploaded, part *multipart.Part) {
+// formBody counts what is yet to come of a form: its files have no lengths of their own.
+type formBody struct {
+	io.ReadCloser
+	left int64
+}
+
+// Read reads and counts.
+func (b *formBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.left -= int64(n)
+	return n, err
+}
+
+func (p place) store(u *uploaded, part *multipart.Part, left int64) {
 	name := path.Base(space.Fit(strings.ReplaceAll(part.FileName(), `\`, "/")))
-	c, err := p.fs.Keep(p.R.Context(), part)
+	c, err := p.fs.Keep(p.R.Context(), space.Expect(part, left))
 	var a space.Answer
 	if err == nil {
 		a, err = p.fs.Arrive(p.R.Context(), space.Join(p.path, name), c, time.Time{})

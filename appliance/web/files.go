@@ -216,39 +216,6 @@ func (p place) folders() (list []string, err error) {
 	return list, nil
 }
 
-// removedBody is what can come back.
-type removedBody struct {
-	Space, Files, Post string
-	Lines              []removedLine
-	Next               string
-}
-
-type removedLine struct {
-	line
-	Node, At, By string
-	Refused      bool
-}
-
-func (q *request) removedPage() error {
-	p, err := q.place()
-	if err != nil {
-		return err
-	}
-	gone, next, err := p.fs.Removed(q.R.Context(), q.R.URL.Query().Get("from"), 100)
-	if err != nil {
-		return err
-	}
-	body := removedBody{Space: p.space, Files: p.urlOf("/files", "/"), Post: p.urlOf("/files", "/") + "?do=undo"}
-	if next != "" {
-		body.Next = "?from=" + url.QueryEscape(next)
-	}
-	people := q.people()
-	for _, g := range gone {
-		body.Lines = append(body.Lines, removedLine{line: p.line(g.Info, true), Node: g.Node.String(), At: q.When(g.At), By: people[g.By], Refused: g.Refused})
-	}
-	return q.Show("removed", page.Page{Title: q.Say("removed.title"), Tab: "files", Body: body, Wide: true})
-}
-
 // download sends a file, or a part of it, as it is in one version.
 func (q *request) download() error {
 	p, err := q.place()

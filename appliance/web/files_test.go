@@ -175,7 +175,7 @@ func TestRemoveAndUndo(t *testing.T) {
 	}
 	body, _ = b.post("/files/ada?do=undo", "node", node[1])
 	has(t, body, "“a.txt” is back.")
-	if removed, _ = b.get("/removed/ada"); !strings.Contains(removed, "Nothing was removed") {
+	if removed, _ = b.get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
 		t.Errorf("still removed: %s", removed)
 	}
 	if _, code := b.post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
@@ -230,7 +230,7 @@ func TestTroubleInWords(t *testing.T) {
 	w, b := ada(t)
 	w.store("ada").Fail(space.ErrFull)
 	body, _ := b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	has(t, body, "No file could be stored.", "There is no room left for this.", "A larger disk helps at once")
+	has(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once")
 	w.store("ada").Fail(os.ErrInvalid)
 	body, _ = b.post("/files/ada?do=mkdir", "folder", "x")
 	if strings.Contains(body, "invalid argument") {

@@ -105,7 +105,7 @@ func (q *request) home() (h homeBody) {
 	if len(h.Deeds) > 0 { // they say it, and have the button
 		h.Told = slices.DeleteFunc(h.Told, asked)
 	}
-	lines, err := q.cfg.Status.Diary(q.Words, diaryLines)
+	lines, err := q.cfg.Status.DiaryFor(q.Who.Account, q.Words, diaryLines)
 	if err != nil {
 		q.cfg.Logger.Warn("diary", "err", err)
 	}

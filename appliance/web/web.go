@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
+	"redhen/appliance/trash"
 	"redhen/appliance/web/care"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lost"
@@ -129,7 +130,7 @@ type Sessions interface {
 // Reports answer whether everything is safe; *status.Watch does it.
 type Reports interface {
 	Report(ctx context.Context) (status.Report, error)
-	Diary(in *words.Words, limit int) ([]status.Line, error)
+	DiaryFor(reader ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
 	care.Neighbours
 }
 
@@ -195,6 +196,7 @@ type Config struct {
 	Sessions Sessions
 	Status   Reports
 	Spaces   Spaces
+	Trash    trash.Trash
 	Tongues  *tongue.Tongues // nil: those of Spaces
 	Claim    Claim
 	Returns  lost.Returns
@@ -429,6 +431,8 @@ func (s *Server) fileRoutes() {
 	s.member("GET /get/{space}/{path...}", (*request).download)
 	s.member("GET /small/{space}/{path...}", (*request).small)
 	s.member("GET /removed/{space}", (*request).removedPage)
+	s.member("GET /removed/{space}/{which}", (*request).forGood)
+	s.member("POST /removed/{space}/{which}", (*request).forGood)
 	s.member("GET /zip/{space}/{path...}", (*request).asZip)
 	s.member("GET /live/kept/{space}", (*request).liveKept)
 	s.member("GET /live/where/{space}/{path...}", (*request).liveWhere)

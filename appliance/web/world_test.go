@@ -206,7 +206,7 @@ func newWorldWith(t testing.TB, change func(*Config)) *world {
 		t.Fatal(err)
 	}
 	cfg := Config{
-		Box: w.key.BoxID(), Circle: w, Desk: w.desk, Sessions: accounts, Status: watch, Spaces: w,
+		Box: w.key.BoxID(), Circle: w, Desk: w.desk, Sessions: accounts, Status: watch, Spaces: w, Trash: w.trash(),
 		Returns: w.care, Care: Care{Drills: w.care, Scrubber: w.care, Updates: w.care, Disks: &w.care.disks, Strangers: w.care, Anew: w.care}, Naming: w.named, FreeName: w.giver, Fresh: func(context.Context) []netip.Addr { return w.fresh },
 		Claim: NewRule("hen-and-egg", 15*time.Minute, nil), Names: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}

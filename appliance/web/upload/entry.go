@@ -27,8 +27,9 @@ type entry struct {
 	last   time.Time  // when the last bytes came, or when it was over
 	work   *run       // nil: the store does not work on it
 	half   *manifest.Content
-	ended  bool // no store may work on it any more
-	over   bool // answer and err are its outcome
+	letGo  context.CancelFunc // of the run that left half: the store keeps that while it lasts
+	ended  bool               // no store may work on it any more
+	over   bool               // answer and err are its outcome
 	answer space.Answer
 	err    error
 }
@@ -56,7 +57,6 @@ func (e *entry) start() (*run, error) {
 
 // keep runs the store, once.
 func (e *entry) keep(ctx context.Context, run *run, r *io.PipeReader, half *manifest.Content) {
-	defer run.stop()
 	defer close(run.over)
 	defer context.AfterFunc(ctx, func() { r.CloseWithError(space.ErrCut) })()
 	all := io.Reader(r)
@@ -67,7 +67,7 @@ func (e *entry) keep(ctx context.Context, run *run, r *io.PipeReader, half *mani
 		before = &lostReader{r: old}
 		all = io.MultiReader(before, r)
 	}
-	c, err := e.store.Keep(ctx, all)
+	c, err := e.store.Keep(ctx, space.Expect(all, e.file.Size))
 	var answer space.Answer
 	whole := err == nil && c.Size == e.file.Size
 	if whole {
@@ -77,6 +77,7 @@ func (e *entry) keep(ctx context.Context, run *run, r *io.PipeReader, half *mani
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.work, e.last = nil, e.now()
+	e.dropHalf()
 	switch {
 	case before != nil && before.err != nil: // what was here is gone: it begins anew
 		e.half, e.at = nil, 0
@@ -84,6 +85,16 @@ func (e *entry) keep(ctx context.Context, run *run, r *io.PipeReader, half *mani
 		e.half, e.at = &c, c.Size
 	default:
 		e.half, e.over, e.answer, e.err = nil, true, answer, err
+	}
+	if e.letGo = run.stop; e.half == nil || e.ended {
+		e.dropHalf()
+	}
+}
+
+// dropHalf tells the store that nobody waits for what it kept. mu is held.
+func (e *entry) dropHalf() {
+	if e.letGo != nil {
+		e.letGo()
 	}
 }
 
@@ -121,6 +132,7 @@ func (e *entry) end() {
 	e.mu.Lock()
 	run := e.work
 	e.ended = true
+	e.dropHalf()
 	e.mu.Unlock()
 	if run != nil {
 		run.stop()

@@ -49,7 +49,7 @@ var (
 
 // Store is where the bytes of one file go.
 type Store interface {
-	// Keep stores all that r gives, without a name.
+	// Keep stores all that r gives, without a name, for as long as ctx lasts.
 	Keep(ctx context.Context, r io.Reader) (manifest.Content, error)
 	// Kept gives it back.
 	Kept(ctx context.Context, c manifest.Content) io.ReadCloser

@@ -24,8 +24,10 @@ type shelf struct {
 	fail error
 	lost bool // what was kept cannot be read
 
-	mu  sync.Mutex // guards got
-	got string
+	mu       sync.Mutex // guards what follows
+	got      string
+	keeps    func() error // of the last Keep: nil while it is wanted
+	expected int64
 }
 
 // text is what got a name.
@@ -36,6 +38,9 @@ func (s *shelf) text() string {
 }
 
 func (s *shelf) Keep(ctx context.Context, r io.Reader) (manifest.Content, error) {
+	s.mu.Lock()
+	s.keeps, s.expected = ctx.Err, space.Expected(r)
+	s.mu.Unlock()
 	if s.fail != nil {
 		return manifest.Content{}, s.fail
 	}
@@ -65,6 +70,22 @@ func begin(t *testing.T, u *Uploads, f File, s *shelf) string {
 		t.Fatalf("begin: %d, %v", at, err)
 	}
 	return id
+}
+
+func TestTheStoreKeepsAHalfUntilItIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, s := New(nil), &shelf{}
+		id := begin(t, u, file(10), s)
+		send(t, u, id, 0, "hello")
+		u.byID[id].giveWay()
+		synctest.Wait()
+		if s.keeps() != nil || s.expected != 10 {
+			t.Errorf("after it gave way: %v, %d bytes expected", s.keeps(), s.expected)
+		}
+		if err := u.Stop(ada, id); err != nil || s.keeps() == nil {
+			t.Errorf("given up (%v), and kept still", err)
+		}
+	})
 }
 
 func TestPieces(t *testing.T) {

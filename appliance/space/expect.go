@@ -1,0 +1,18 @@
+package space
+
+import "io"
+
+// Expect returns r with word of about how many bytes it will give. On a full disk
+// nothing is removed for good for more than can fit.
+func Expect(r io.Reader, size int64) io.Reader { return expecting{r, size} }
+
+// Expected returns that number, zero when r came without one.
+func Expected(r io.Reader) int64 {
+	e, _ := r.(expecting)
+	return max(e.size, 0)
+}
+
+type expecting struct {
+	io.Reader
+	size int64
+}
