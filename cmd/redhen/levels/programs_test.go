@@ -85,7 +85,7 @@ func buildFirst(t *testing.T, command string) string {
 		run(t, built.dir, "tar", "-xf", tree+".tar")
 		must(t, os.CopyFS(filepath.Join(tree, "cmd", "card"), os.DirFS("testdata")))
 	})
-	return once("first-"+command, func(path string) { run(t, tree, "go", "build", "-ldflags=-s", "-o", path, "./cmd/"+command) })
+	return once("first-"+filepath.Base(command), func(path string) { run(t, tree, "go", "build", "-ldflags=-s", "-o", path, "./cmd/"+command) })
 }
 
 func codeOf(t *testing.T, program string) []byte {

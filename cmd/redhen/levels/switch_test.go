@@ -195,7 +195,8 @@ func (l *load) comesHome(i int) {
 	for _, e := range list {
 		names[c.door(0, i).do("GET", e.Name, "").body] = e.Name
 	}
-	for content, want := range map[string]string{"Maße.txt": "Maße.txt", "changed apart": "Masse (", "Floß.txt": "Floß.txt", "Floss.txt": "Floss ("} {
+	// Writes overtake each other: either twin of the journal may be the one that stands beside the other.
+	for content, want := range map[string]string{"Maße.txt": "Maße.txt", "changed apart": "Masse (", "Floß.txt": "Floß", "Floss.txt": "Floss"} {
 		if !strings.HasPrefix(names[content], want) {
 			c.t.Errorf("%q is called %q, want %q", content, names[content], want)
 		}
