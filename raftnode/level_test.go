@@ -349,3 +349,64 @@ func TestAFolderOfLevel1ChangesWithWhatWaitsHere(t *testing.T) {
 		}
 	})
 }
+
+// c was off for days, has caught up, and is cut off.
+func TestTheLaterRecordCountsAfterAPause(t *testing.T) {
+	withFiles(t, "a b c", 3, func(f files) {
+		record := func(box, text string) {
+			op, err := f.c.Box(box).PutOp(f.ctx, f.space, "r", []byte(text))
+			f.check(err)
+			op.Record = true
+			f.write(box, op)
+		}
+		f.rise()
+		f.together()
+		for _, b := range f.c.All() {
+			b.Stop()
+		}
+		for _, day := range []int64{1, 2} {
+			for _, n := range []string{"a", "b"} {
+				f.c.Box(n).SetClock(day * 86400)
+				f.check(f.c.Box(n).Start())
+			}
+			time.Sleep(30 * time.Second)
+			record("a", "first")
+			time.Sleep(30 * time.Second)
+			if day == 1 {
+				f.c.Box("a").Stop()
+				f.c.Box("b").Stop()
+			}
+		}
+		time.Sleep(3 * time.Minute)
+		f.c.Box("c").SetClock(2 * 86400)
+		f.check(f.c.Box("c").Start())
+		f.together()
+		f.cutOff("c")
+		record("a", "earlier")
+		time.Sleep(time.Minute)
+		record("c", "later")
+		f.together()
+		f.wantTexts("a", "later")
+	})
+}
+
+// Whether it hears of the switch before or after its write is refused.
+func TestAPromiseOfABoxWithoutReplicaThatMissedTheSwitch(t *testing.T) {
+	for i := range 12 {
+		withFiles(t, "a b c", 1, func(f files) {
+			f.put("c", "f", "first")
+			f.check(f.c.Box("c").Reads(f.ctx, 2))
+			op := f.ifMatch("c", "f", "yes")
+			f.cutOff("c")
+			if got := f.write("c", op); got != catalog.Done {
+				f.Fatal(got)
+			}
+			f.check(errors.Join(f.c.Box("a").Reads(f.ctx, 2), f.c.Box("b").Reads(f.ctx, 2)))
+			until(f.T, f.ctx, "the switch", func() bool { return f.level("a") == 2 })
+			f.put("a", "f", "rival")
+			time.Sleep(time.Duration(i) * 1700 * time.Millisecond)
+			f.together()
+			f.wantTexts("a", "rival", "yes")
+		})
+	}
+}

@@ -45,7 +45,7 @@ type Config struct {
 	Known []ident.BoxID // boxes to ask when the directory here is damaged
 	// Salvaged reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
 	Salvaged     func() (raftlog.Entries, error)
-	Now          func() time.Time // nil: time.Now
+	Now          func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
 	Tick         time.Duration    // raft's tick; 0: 250 ms
 	PromoteAfter time.Duration    // unbroken contact before one voter becomes two; 0: 10 minutes
 	KeepEntries  uint64           // entries kept behind the durable state for boxes that lag; 0: 512

@@ -1,6 +1,9 @@
 package raftnode
 
 import (
+	"context"
+
+	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
 )
@@ -35,6 +38,11 @@ func (s *Space) promise(p *pending) bool {
 // takes reports whether an outcome is the last word on a write. A refusal is not, for one that
 // was promised while it stood in a log already: offered again, it is brought into sight.
 func (s *Space) takes(p *pending, out catalog.Outcome) bool {
+	if out.Status.Refused() && s.level() < 2 && s.binds(p) { // the circle may have risen while this box was away
+		ctx, end := context.WithTimeout(s.n.life, attemptFor)
+		defer end()
+		_ = s.n.barrier(ctx, ident.CircleShard) // without an answer it has not
+	}
 	level := s.level()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,6 +51,13 @@ func (s *Space) takes(p *pending, out catalog.Outcome) bool {
 	}
 	p.status = out.Status
 	return true
+}
+
+func (s *Space) binds(p *pending) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := p.at(catalog.Level)
+	return w.Binding()
 }
 
 // forJournal returns writes as the journal keeps them.

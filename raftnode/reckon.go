@@ -15,6 +15,7 @@ type reckoning struct {
 	last  catalog.Clock
 	time  int64     // the catalog's at that moment:
 	at    time.Time // zero before the first look
+	began time.Time // of the first look
 	due   int64     // of the next Tidy, if one is wanted
 	wants bool
 }
@@ -39,7 +40,10 @@ func (k *reckoning) set(c catalog.Clock, wall time.Time) {
 		ran := wall.Sub(k.at).Truncate(time.Millisecond) // what is left counts next time
 		reckoned, k.at = k.time+ran.Milliseconds(), k.at.Add(ran)
 	} else {
-		k.at = wall
+		k.at, k.began = wall, wall
+	}
+	if wall.Sub(k.began) < catchUpFor && reckoned < c.Time-time.Minute.Milliseconds() {
+		reckoned = 0 // the box was off for longer than it believed at its start
 	}
 	k.last, k.time = c, c.Now(reckoned, wall.UnixMilli())
 }

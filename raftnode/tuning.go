@@ -26,6 +26,7 @@ const (
 	snapshotUnheard  = 4 * time.Second  // a box that says for so long that it fetches none was not told
 	snapshotPatience = 30 * time.Minute // a box may take so long to fetch one
 	tidyEvery        = time.Second
+	catchUpFor       = 10 * time.Minute // after a start, a replica may hear of old writes for so long
 	planEvery        = 2 * time.Second
 	matchSlack       = 64 // entries of which a learner may still owe chunks when it becomes a voter
 	leaderMoveEvery  = time.Minute

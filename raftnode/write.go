@@ -109,6 +109,9 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 		<-p.done
 		return p.res.write, p.res.kept, nil
 	}
+	if !out.Status.Refused() && s.tentative(p, out).Status.Refused() { // a rival came just before the promise
+		s.shown.forget()
+	}
 	s.changed()
 	return out, 1, nil
 }

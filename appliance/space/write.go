@@ -319,6 +319,9 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (Answer, er
 			return Answer{}, err
 		}
 		op.If.Match, op.Base = &want, want
+		if !slices.Contains(opt.IfMatch, "*") {
+			op.If.Digest = s.entry.Digest
+		}
 	}
 	return f.writeAt(ctx, s, op, opt.Insist, s.path)
 }

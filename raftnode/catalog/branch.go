@@ -91,6 +91,7 @@ func (b *branch) living(dir NodeID) {
 			te, _ := b.theirs.entryOf(n, at)
 			b.edits(e, n, te)
 			b.props(e, n, te)
+			b.promised(e)
 		case e.IsDir:
 			if !b.theirs.Decided(e.Version) {
 				b.dir(e.Node)
@@ -163,6 +164,14 @@ func (b *branch) place(n NodeID) []WriteID {
 func (b *branch) refusedThere(n NodeID, at node) bool {
 	var r Removed
 	return at.Removed != 0 && b.theirs.get(removedKey(at.Removed, n), &r) && r.Refused != 0
+}
+
+// promised brings into sight an edit that mine shows and theirs has refused: its box never heard of that.
+func (b *branch) promised(e Entry) {
+	n := NodeOf(e.Version)
+	if at, _ := b.theirs.node(n); n != e.Node && b.refusedThere(n, at) {
+		b.emit(Write{ID: b.made("place", n), Author: e.Author, Op: Op{Kind: Restore, Node: n}})
+	}
 }
 
 // move brings home another place. Where theirs was moved too, theirs stands.
@@ -312,7 +321,7 @@ func (b *branch) edits(e Entry, n NodeID, te Entry, after ...WriteID) []WriteID 
 	for i, v := range list {
 		w := b.version(e, v, Op{Dir: te.Dir, Name: te.Name, Node: n, Base: base})
 		if w.After = after; i == len(list)-1 {
-			w.Op.Props = e.Props
+			w.Op.Props, w.Op.Only = e.Props, slices.Sorted(maps.Keys(e.Props))
 		}
 		after, base = b.emit(w), v.ID
 		last = after
@@ -326,7 +335,7 @@ func (b *branch) version(e Entry, v Version, op Op) Write {
 	op.Kind, op.Content, op.ModTime, op.Record = Put, &v.Content, v.ModTime, e.Record != 0 && b.level >= 2
 	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, Accepted: e.Record, Op: op}
 	if op.Record && v.ID != e.Version {
-		w.Op.Base, w.Accepted = WriteID{}, 1
+		w.Op.Base, w.Accepted = WriteID{}, longAgo
 	}
 	return w
 }
@@ -355,7 +364,8 @@ func (b *branch) props(e Entry, n NodeID, te Entry) {
 	all := map[string][]byte{}
 	maps.Copy(all, e.Props)
 	maps.Copy(all, te.Props)
-	if len(all) > len(te.Props) {
-		b.emit(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: te.Dir, Name: te.Name, Node: n, Base: te.Version, Props: all}})
+	only := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Props)), func(name string) bool { _, has := te.Props[name]; return has })
+	if len(only) > 0 && PropsFit(all) {
+		b.emit(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: te.Dir, Name: te.Name, Node: n, Base: te.Version, Props: all, Only: only}})
 	}
 }

@@ -304,3 +304,47 @@ func contents(v View) map[string]bool {
 	}
 	return all
 }
+
+func TestABranchKeepsAPromiseThatTheirsRefused(t *testing.T) {
+	theirs := risen(t)
+	theirs.script("f=0")
+	mine := theirs.fork()
+	op := mine.putOp("/f", "yes")
+	op.If.Match = &op.Base
+	w := mine.write(bob, op)
+	theirs.put("/f", "rival")
+	theirs.wantStatus(theirs.apply(w), Precondition)
+	mine.wantStatus(mine.apply(promised(w)), Done)
+	theirs.comeHome(mine)
+	if !slices.Contains(slices.Collect(maps.Values(theirs.tree())), "yes") {
+		t.Errorf("out of sight: %v", theirs.tree())
+	}
+}
+
+func TestABranchsEditKeepsTheirProperties(t *testing.T) {
+	theirs := risen(t)
+	theirs.script("f=0")
+	theirs.done(ann, theirs.propsOp("/f", "x"))
+	mine := theirs.fork()
+	mine.done(bob, mine.putOp("/f", "1"))
+	op := theirs.propsOp("/f", "x")
+	op.Props["heart"], op.Only = []byte("1"), []string{"heart"}
+	theirs.done(ann, op)
+	theirs.comeHome(mine)
+	if p := theirs.stat("/f").Props; p["heart"] == nil {
+		t.Errorf("the heart is gone: %q", p)
+	}
+}
+
+func TestAnOldWriteDoesNotSetTheDateBack(t *testing.T) {
+	theirs := risen(t)
+	mine := theirs.fork()
+	mine.done(bob, mine.putOp("/g", "1"))
+	theirs.now += 3 * day
+	theirs.script("f=0")
+	theirs.done(ann, theirs.lockOp("/f", "t", false))
+	theirs.comeHome(mine)
+	if now := theirs.view().Clock().Now(0, theirs.now); now != theirs.now {
+		t.Errorf("all clocks are right; a replica that starts is %d h ahead and sees %d locks", (now-theirs.now)/hour, len(theirs.view().Locks(Clock{now, theirs.now})))
+	}
+}

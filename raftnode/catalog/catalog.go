@@ -116,6 +116,8 @@ type Condition struct {
 	Match *WriteID `cbor:"1,keyasint,omitempty"`
 	// Absent: nothing may have the name yet.
 	Absent bool `cbor:"2,keyasint,omitempty"`
+	// Digest, unless it is zero: the directory must have this one. It is of level 2.
+	Digest Digest `cbor:"3,keyasint,omitzero"`
 }
 
 // Op is what a write does, as its author meant it. Dir and Name are the place that

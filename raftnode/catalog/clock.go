@@ -11,6 +11,8 @@ const (
 	maxAhead = day
 	// maxLate is how long a write may be on its way in good health, in milliseconds.
 	maxLate = 60_000
+	// longAgo is a time before all others; zero is none.
+	longAgo = 1
 )
 
 // Clock is the time of a catalog, in milliseconds.
@@ -60,8 +62,11 @@ func (t *txn) tick() {
 	if now == 0 { // no leader has seen it yet
 		now = t.w.Accepted
 	}
-	t.meta.Time = max(t.meta.Time, now)
-	t.meta.Date = t.w.Time + t.meta.Time - t.accepted()
+	passed := max(now-t.meta.Time, 0)
+	t.meta.Time, t.meta.Date = t.meta.Time+passed, t.meta.Date+passed
+	if !t.w.Promised { // else its date may be of any day before
+		t.meta.Date = t.w.Time
+	}
 }
 
 // accepted returns the catalog's time at which the write was made. Only one that was

@@ -40,7 +40,8 @@ func newer() (ws []Write) {
 	id := WriteID{"box", 1, 2}
 	for _, w := range []Write{
 		{Op: Op{Kind: Tidy}},
-		{Op: Op{Kind: Purge, Purge: []Mark{{NodeID{1}, id}}}},
+		{Op: Op{Kind: Purge, Purge: []Mark{{Node: NodeID{1}, Placed: id}}}},
+		{Op: Op{Kind: Remove, Name: "d", If: Condition{Digest: Digest{1}}}},
 		{Op: Op{Kind: Put, Name: "r", Content: text("x"), Record: true}},
 		{Op: Op{Kind: SetProps, Only: []string{"p"}}},
 		{Op: Op{Kind: Move, Name: "a", ToName: "b", Over: &WriteID{}}},

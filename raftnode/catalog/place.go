@@ -193,8 +193,10 @@ type landing struct {
 }
 
 // land remembers where this write's content is, for later writes that build on it.
-func (t *txn) land(e Entry) {
-	key := writeKey(tableLanded, t.w.ID)
+func (t *txn) land(e Entry) { t.landAs(t.w.ID, e) }
+
+func (t *txn) landAs(id WriteID, e Entry) {
+	key := writeKey(tableLanded, id)
 	t.tx.Put(key, encode(landing{e.Node, e.Version}))
 	t.expire(t.meta.Time+Keep, key)
 }

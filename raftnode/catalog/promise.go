@@ -15,7 +15,10 @@ func (w *Write) Binding() bool {
 // for, or as near as can be.
 func (t *txn) keepPromise() Outcome {
 	at := node{Dir: t.op.Dir, Name: t.op.Name}
-	if _, there, ok := t.meant(); ok {
+	if e, there, ok := t.meant(); ok {
+		if t.bringsNothing(e) {
+			return t.at(Done, e)
+		}
 		at = there
 	}
 	s := t.oldPlace(at)
@@ -26,6 +29,13 @@ func (t *txn) keepPromise() Outcome {
 		return t.placeDir(s)
 	}
 	return t.place(s, at.Name)
+}
+
+// bringsNothing reports whether a Put has the very bytes of the version that it goes on from: so a file
+// gets another date. Like other changes of properties, that makes no file and brings none back.
+func (t *txn) bringsNothing(e Entry) bool {
+	base, ok := t.versionOf(e, t.base)
+	return ok && t.op.Kind == Put && t.op.If.Match != nil && !e.IsDir && base.Content.Equal(*t.op.Content)
 }
 
 // mend is for a binding write that was refused before: it stood in a log already when its box

@@ -40,7 +40,7 @@ func (t *txn) purgeMarked() Outcome {
 	for _, m := range t.op.Purge {
 		var r Removed
 		at, _ := t.node(m.Node)
-		if key := removedKey(at.Removed, m.Node); t.get(key, &r) && r.Mark() == m {
+		if key := removedKey(at.Removed, m.Node); t.get(key, &r) && (Removed{Entry: t.listed(r.Entry)}).Mark() == m {
 			t.tx.Delete(expiryKey(r.Time+Keep, key))
 			t.drop(key)
 		}

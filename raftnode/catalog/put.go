@@ -183,12 +183,17 @@ func (t *txn) versionFor(e Entry) (Version, bool) {
 	if t.op.Version.IsZero() {
 		return Version{}, true
 	}
-	if e.Version == t.op.Version {
+	return t.versionOf(e, t.op.Version)
+}
+
+// versionOf finds a version of a file.
+func (t *txn) versionOf(e Entry, id WriteID) (Version, bool) {
+	if e.Version == id {
 		return Version{ID: e.Version, Content: t.content(e), ModTime: e.ModTime}, true
 	}
 	for k, b := range t.tx.Scan(versionsKey(e.Node), nil) {
 		var v Version
-		if decode(k, b, &v); v.ID == t.op.Version {
+		if decode(k, b, &v); v.ID == id {
 			return v, true
 		}
 	}

@@ -8,14 +8,19 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// Mark names one row of the removed. What was restored since, and removed again, has another.
+// Mark names one row of the removed with all that ends with it. It has another if it was restored and removed
+// again, or if the log put more into it before its removal than a box apart could see.
 type Mark struct {
 	Node   NodeID  `cbor:"1,keyasint"`
 	Placed WriteID `cbor:"2,keyasint"`
+	Holds  Digest  `cbor:"3,keyasint"`
 }
 
 // Mark returns how a Purge names the row.
-func (r Removed) Mark() Mark { return Mark{r.Entry.Node, r.Entry.Placed} }
+func (r Removed) Mark() Mark {
+	e := r.Entry
+	return Mark{e.Node, e.Placed, e.Digest.And([]byte(e.Version.String()))}
+}
 
 // Removed returns at most limit files and directories that can be restored, the
 // latest first, beginning behind the row that has the cursor from ("" for the first).
@@ -40,7 +45,7 @@ func (v View) removed(rows iter.Seq2[[]byte, []byte], limit int) (list []Removed
 		}
 		var r Removed
 		decode(k, b, &r)
-		r.Entry.Content.Size = r.Entry.Size
+		r.Entry = v.listed(r.Entry)
 		r.Time, r.Date = cmp.Or(r.Date, r.Time), 0
 		r.Cursor = hex.EncodeToString(k[1:])
 		r.Path, _ = v.Path(r.Entry.Node)

@@ -361,3 +361,68 @@ func TestFindByKindAndTime(t *testing.T) {
 		t.Errorf("of one moment: %q", got)
 	}
 }
+
+func TestAPurgeSparesWhatCameIntoAFolderUnseen(t *testing.T) {
+	s := risen(t)
+	s.script("d/ d/junk=0")
+	apart := s.fork()
+	remove := apart.write(bob, apart.removeOp("/d"))
+	apart.apply(remove)
+	purge := apart.write(bob, Op{Kind: Purge, Purge: []Mark{apart.view().Removed("", 1)[0].Mark()}})
+	s.put("/d/thesis", "thesis")
+	s.apply(remove)
+	s.apply(purge)
+	for c := range s.view().Contents() {
+		if string(c.Inline) == "thesis" {
+			return
+		}
+	}
+	t.Error("ann's bytes are nowhere")
+}
+
+// The op is that of space.SetTime.
+func TestAPromisedDateMakesNoFile(t *testing.T) {
+	for _, rival := range []string{"-f", "f=new"} {
+		s := risen(t)
+		s.script("f=old")
+		op := s.putOp("/f", "old")
+		op.If.Match, op.ModTime, op.Only = &op.Base, 5000, []string{"time"}
+		w := promised(s.write(bob, op))
+		s.script(rival)
+		want := s.tree()
+		if s.apply(w); !maps.Equal(want, s.tree()) {
+			t.Errorf("after %s: %v", rival, s.tree())
+		}
+	}
+}
+
+func TestSavesByRenameFollowEachOther(t *testing.T) {
+	s := risen(t)
+	s.script("f=0")
+	apart := s.fork()
+	s.put("/f", "rival")
+	for _, v := range []string{"1", "2", "3"} {
+		put := promised(apart.write(bob, apart.putOp("/tmp", v)))
+		apart.apply(put)
+		op, saw := apart.moveOp("/tmp", "/f"), apart.stat("/f").Version
+		op.Overwrite, op.Over = true, &saw
+		move := promised(apart.write(bob, op))
+		apart.apply(move)
+		s.apply(put)
+		s.apply(move)
+	}
+	if len(s.tree()) != 2 {
+		t.Errorf("one copy for each save: %v", s.tree())
+	}
+}
+
+func TestAConvertedNameIsStillFound(t *testing.T) {
+	for _, name := range []string{"Straße", "İzmir", "ılık", "ﬁle", "ᾠδή", "Երևան", "ταΐζω"} {
+		s := newSpace(t)
+		s.put("/"+name, "x")
+		before := len(s.view().Search(name, 9))
+		if s.rise(); len(s.view().Search(name, 9)) < before {
+			t.Errorf("%s is not found after the switch", name)
+		}
+	}
+}

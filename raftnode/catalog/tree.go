@@ -1,5 +1,7 @@
 package catalog
 
+import "strings"
+
 // mkdir makes a directory. One of that name is used instead.
 func (t *txn) mkdir() Outcome {
 	s, status := t.spotOf(t.op.Dir)
@@ -52,12 +54,13 @@ func (t *txn) move() Outcome {
 	if e.Dir == s.dir && e.Name == t.op.ToName {
 		return t.at(Done, e)
 	}
-	target, taken := t.entryAt(s.dir, t.op.ToName)
+	name := t.nameMeant(s.dir)
+	target, taken := t.entryAt(s.dir, name)
 	taken = taken && target.Node != e.Node
 	if status := t.mayMove(e, s, target, taken); status != 0 {
 		return t.refuse(status)
 	}
-	name, locks := t.op.ToName, t.liftLocks(e.Node)
+	locks := t.liftLocks(e.Node)
 	if taken && t.replaces(target) {
 		locks = append(locks, t.liftLocks(target.Node)...)
 		t.takeAway(target)
@@ -69,10 +72,28 @@ func (t *txn) move() Outcome {
 	e.Dir, e.Name, e.Placed = s.dir, name, t.w.ID
 	t.attach(e)
 	t.layLocks(locks)
-	if name != t.op.ToName {
-		return t.at(Beside, e)
+	if name == t.op.ToName {
+		return t.at(Done, e)
 	}
-	return t.at(Done, e)
+	if t.op.Over != nil {
+		t.landAs(e.Version, e)
+	}
+	return t.at(Beside, e)
+}
+
+// nameMeant returns the name that a move is to take: ToName, or the one beside it where the version has
+// landed that it replaces. So the saves of a program that renames follow each other, as edits do.
+func (t *txn) nameMeant(dir NodeID) string {
+	if t.op.Over == nil {
+		return t.op.ToName
+	}
+	landed := landing{Node: NodeOf(*t.op.Over)}
+	t.get(writeKey(tableLanded, *t.op.Over), &landed)
+	stem, _ := splitExt(t.op.ToName)
+	if at, ok := t.node(landed.Node); ok && at.Removed == 0 && at.Dir == dir && strings.HasPrefix(at.Name, stem+besideMark) {
+		return at.Name
+	}
+	return t.op.ToName
 }
 
 // replaces reports whether a move removes what has the new name: not what its author never saw.
@@ -82,7 +103,7 @@ func (t *txn) replaces(target Entry) bool {
 		saw.Version = *t.op.Over
 		t.get(writeKey(tableLanded, *t.op.Over), &saw) // the same bytes may be another version
 	}
-	return t.op.Overwrite && target.Name == t.op.ToName && saw.Version == target.Version
+	return t.op.Overwrite && target.Name == t.nameMeant(target.Dir) && saw.Version == target.Version
 }
 
 // mayMove judges a move of e to a place where target may stand; 0 allows it.
@@ -101,9 +122,12 @@ func (t *txn) mayMove(e Entry, s spot, target Entry, taken bool) Status {
 	return 0
 }
 
-// matches judges If.Match. What the author saw may have become another version
+// matches judges If.Match and If.Digest. What the author saw may have become another version
 // with the same bytes.
 func (t *txn) matches(e Entry) bool {
+	if d := t.op.If.Digest; d != (Digest{}) && d != t.digest(e.Node) {
+		return false
+	}
 	m := t.op.If.Match
 	return m == nil || *m == e.Version || *m == t.op.Base && t.base == e.Version
 }
