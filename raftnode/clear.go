@@ -67,7 +67,8 @@ func (n *Node) clearSoon() {
 	}
 }
 
-// keepClearing does so, and tries ever more seldom while nothing may go. It takes a fifth of the time at most.
+// keepClearing does so, and tries ever more seldom while nothing may go or a box is silent.
+// It takes half of the time at most.
 func (n *Node) keepClearing(ctx context.Context) error {
 	var again <-chan time.Time
 	for wait := time.Second; ; {
@@ -80,13 +81,13 @@ func (n *Node) keepClearing(ctx context.Context) error {
 			wait = min(2*wait, time.Hour)
 		}
 		began := time.Now()
-		if err := n.clearAway(ctx, tightBytes); err != nil {
+		again = nil
+		n.room.missed.Store(false)
+		if err := n.clearAway(ctx, tightBytes); err != nil || n.room.missed.Load() {
 			n.log.Debug("garbage stays", "err", err)
 			again = time.After(wait)
-			continue
 		}
-		again = nil
-		pause(ctx, 4*time.Since(began))
+		pause(ctx, time.Since(began))
 	}
 }
 

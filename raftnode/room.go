@@ -46,6 +46,7 @@ type room struct {
 	refused  map[ident.ShardID]refusal
 	wanted   chan struct{}             // see clearSoon
 	made     atomic.Pointer[time.Time] // when a write found room last
+	missed   atomic.Bool               // the last survey had no answer of a box that could give one
 	untold   untold
 }
 

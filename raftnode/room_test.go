@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/transport"
 )
 
 // unit is the size of a file of one chunk in these tests.
@@ -105,8 +108,10 @@ func (w tight) purgeAll() {
 	for _, r := range w.removed() {
 		op.Purge = append(op.Purge, r.Mark())
 	}
-	_, _, err := w.a.Node.Space(w.files).Write(w.ctx, w.a.Account, op, 0)
-	w.must(err)
+	if len(op.Purge) > 0 {
+		_, _, err := w.a.Node.Space(w.files).Write(w.ctx, w.a.Account, op, 0)
+		w.must(err)
+	}
 	time.Sleep(2 * time.Second)
 }
 
@@ -161,10 +166,10 @@ func TestRoomIsMadeOfTheOldestThatHelps(t *testing.T) {
 			w.left("shared note twin1 versions twin2 young")
 			w.fits(noise(7, 3*unit), 3*unit)
 			w.left("shared note young")
+			time.Sleep(2 * time.Second)
 			w.whole()
 			w.at(noise(3, unit), "")
 			w.at(noise(1, unit), boxes)
-			time.Sleep(time.Second)
 			w.must(w.a.Node.Directory(func(v directory.View) error {
 				if r, _ := v.Diary(1)[0].RoomMade(); r.Whose != w.a.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
 					w.Errorf("the diary: %+v", r)
@@ -276,8 +281,11 @@ func TestClearingLeavesWhatIsOnItsWay(t *testing.T) {
 		w.at(runs, "a b c")
 		w.at(waits, "a b c")
 		w.at(silent, "a b c")
+		w.c.Box("c").Crash()
+		w.must(w.c.Box("c").Start())
 		w.c.Mesh.Heal()
-		time.Sleep(20 * time.Second)
+		time.Sleep(time.Minute)
+		w.at(silent, "")
 		w.at(nobodys, "")
 	})
 }
@@ -318,6 +326,54 @@ func TestClearingLeavesWhatAWriteWaitsWith(t *testing.T) {
 		w.purgeAll()
 		w.at(data, "a b")
 		w.at(noise(2, unit), "")
+	})
+}
+
+// Each box writes the same bytes again and again, while the others remove theirs for good and clear.
+func TestClearingRacesWithWrites(t *testing.T) {
+	inTight(t, "a b c", func(w tight) {
+		w.c.Mesh.SetLinks(transport.Link{Latency: 10 * time.Millisecond})
+		data := noise(1, unit)
+		var all sync.WaitGroup
+		for i, b := range w.c.All() {
+			b.SetRoom(9 * unit)
+			all.Go(func() {
+				for round := range 12 {
+					time.Sleep(time.Duration(i*round) * 23 * time.Millisecond)
+					kept := mustPut(w.T, w.ctx, b, w.files, b.Name, data)
+					time.Sleep(30 * time.Millisecond)
+					lack := slices.DeleteFunc(w.c.All(), func(o *raftnodetest.Box) bool { return o.Chunks.SizeOf(chunk.Sum(data)) > 0 })
+					if kept < 2 || len(lack) > 1 {
+						w.Errorf("kept in %d houses, and %d lack it", kept, len(lack))
+					}
+					_, _, err := b.Remove(w.ctx, w.files, b.Name)
+					w.must(err)
+					time.Sleep(30 * time.Millisecond)
+					w.purgeAll()
+				}
+			})
+		}
+		all.Wait()
+		w.at(data, "")
+	})
+}
+
+func TestRoomForUploadsSideBySide(t *testing.T) {
+	inTight(t, "a b c", func(w tight) {
+		for i := range 9 {
+			w.removes(strconv.Itoa(i), noise(byte(i), unit))
+		}
+		w.fill()
+		var all sync.WaitGroup
+		for i := range 8 {
+			all.Go(func() {
+				if kept, err := w.writes(strconv.Itoa(i), noise(byte(20+i), unit), unit); err != nil || kept < 2 {
+					w.Errorf("kept in %d houses, %v", kept, err)
+				}
+			})
+		}
+		all.Wait()
+		w.left("8")
 	})
 }
 

@@ -35,6 +35,7 @@ func (n *Node) survey(ctx context.Context, tell func(chunk.Hash)) (silent chunk.
 		return 0, err
 	}
 	silent = n.askRelied(ctx, tell)
+	n.room.missed.Store(silent != 0 && n.Level() >= 2)
 	reps := n.held()
 	if err := n.upToDate(ctx, reps); err != nil {
 		return 0, err
