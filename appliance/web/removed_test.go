@@ -81,7 +81,7 @@ func TestForGoodWaitsForAnOldBox(t *testing.T) {
 	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
 	b.post("/files/ada/a.txt?do=remove")
 	body, _ := b.post("/removed/ada/all")
-	has(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt")
+	has(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt", "Bring back")
 	if strings.Contains(body, "/removed/ada/all") {
 		t.Error("it is offered")
 	}
