@@ -126,7 +126,7 @@ nat: ## real boxes in network namespaces behind the kernel's NAT; needs root
 fire: build ## the scripted fire, with real processes; N=20 repeats it
 	$(REDHEN) fire --times $(or $(N),1)
 
-levels: ## two releases in one circle: upgraded box by box under load, one goes back, and none afterwards; an installed box follows releases
+levels: ## the first release, this one and the next in one circle: every way to a new level, under load
 	$(GO) test -count=1 -timeout 15m -v ./cmd/redhen/levels/ | grep -vE '^=== '
 
 million: ## a state of the first release with 1,000,000 files opens and switches; prints how long that takes
