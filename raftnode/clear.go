@@ -77,6 +77,7 @@ func (n *Node) keepClearing(ctx context.Context) error {
 			return nil
 		case <-n.room.wanted:
 			wait = time.Second
+			pause(ctx, wait) // what was written a moment ago is still on its way somewhere
 		case <-again:
 			wait = min(2*wait, time.Hour)
 		}

@@ -12,6 +12,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/chunk"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/transport"
 )
@@ -27,7 +28,7 @@ type files struct {
 // withFiles runs fn with a space that the first boxes hold, so many of them.
 func withFiles(t *testing.T, boxes string, copies int, fn func(files)) {
 	inCircle(t, strings.Fields(boxes), func(t *testing.T, _ context.Context, c *raftnodetest.Circle) {
-		ctx, end := context.WithTimeout(t.Context(), 6*time.Hour)
+		ctx, end := context.WithTimeout(t.Context(), time.Hour)
 		defer end()
 		waitVoters(t, ctx, c, ident.CircleShard, len(c.All()))
 		space, err := c.All()[0].NewSpaceOf(ctx, "files", copies)
@@ -409,4 +410,27 @@ func TestAPromiseOfABoxWithoutReplicaThatMissedTheSwitch(t *testing.T) {
 			f.wantTexts("a", "rival", "yes")
 		})
 	}
+}
+
+// A journal forgets lazily. What it had must not come back after a power cut once its bytes have been cleared away.
+func TestNoWriteComesBackWithoutItsBytes(t *testing.T) {
+	withFiles(t, "a b", 2, func(f files) {
+		a := f.c.Box("a")
+		a.SetRoom(1 << 30)
+		f.rise()
+		for n := range 6 { // a cut leaves any part of what was not synced
+			f.cutOff("a")
+			f.put("a", "junk", textOf(n, true))
+			f.together()
+			f.write("a", catalog.Op{Kind: catalog.Remove, Name: "junk"})
+			f.write("a", catalog.Op{Kind: catalog.Purge, Purge: []catalog.Mark{f.removed("a")[0].Mark()}})
+			until(f.T, f.ctx, "it is cleared", func() bool { return a.Chunks.SizeOf(chunk.Sum([]byte(textOf(n, true)))) == 0 })
+			a.CutPower()
+			f.cutOff("a")
+			f.check(a.Start())
+			if got := shardAt(f.T, f.ctx, a, f.space).Pending; got > 0 {
+				f.Fatalf("%d writes have come back", got)
+			}
+		}
+	})
 }

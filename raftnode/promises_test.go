@@ -36,9 +36,9 @@ func (w *world) check() {
 			far++
 		}
 	}
-	w.Logf("%d boxes, %d calls, %d writes kept, %d of them in 2 houses or more, %d register calls, %d leaders, %d snapshots, burnt: %v, risen in the story: %v",
+	w.Logf("%d boxes, %d calls, %d writes kept, %d of them in 2 houses or more, %d register calls, %d leaders, %d snapshots, %d times garbage, burnt: %v, risen in the story: %v",
 		len(w.c.All()), w.calls, len(w.kept), far, len(w.hist.ops), len(w.c.Said.Of("", "leader")),
-		len(w.c.Said.Of("", "sending snapshot")), w.burnt, w.rose)
+		len(w.c.Said.Of("", "sending snapshot")), len(w.c.Said.Of("", "garbage removed")), w.burnt, w.rose)
 	w.hist.check(w.T)
 	oneLeaderATerm(w.T, w.c)
 	w.allInSight()

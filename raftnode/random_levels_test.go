@@ -104,7 +104,7 @@ func (w *world) keptName(ctx context.Context, rng *rand.Rand, b *raftnodetest.Bo
 
 // putIf saves a file under the condition that it is as it was seen. A yes counts like any other.
 func (w *world) putIf(ctx context.Context, b *raftnodetest.Box, name string, n int) {
-	text, life := fmt.Sprintf("<%d>", n), b.Life()
+	text, life := textOf(n, false), b.Life()
 	op, err := b.PutOp(ctx, w.space, name, []byte(text))
 	node, down := b.Running()
 	if err != nil || down != nil {
@@ -118,6 +118,25 @@ func (w *world) putIf(ctx context.Context, b *raftnodetest.Box, name string, n i
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, true})
+	}
+}
+
+// forGood removes a large file for good, which has boxes with little room clear their garbage at once.
+// Every other time the same bytes are saved again meanwhile, somewhere.
+func (w *world) forGood(ctx context.Context, rng *rand.Rand, b *raftnodetest.Box, n int) {
+	name := fmt.Sprint("junk", n)
+	node, err := b.Running()
+	if err != nil || node.Level() < 2 {
+		return
+	}
+	_, _, _ = b.Put(ctx, w.space, name, []byte(textOf(n, true))) // nothing is promised of it
+	_, _, _ = b.Remove(ctx, w.space, name)
+	rows, _ := node.Space(w.space).Removed(ctx, "", 10)
+	if i := slices.IndexFunc(rows, func(r catalog.Removed) bool { return r.Entry.Name == name }); i >= 0 {
+		_, _, _ = node.Space(w.space).Write(ctx, b.Account, catalog.Op{Kind: catalog.Purge, Purge: []catalog.Mark{rows[i].Mark()}}, 0)
+	}
+	if rng.IntN(2) == 0 {
+		w.put(ctx, w.oneOf(rng), "k0", n, true, true)
 	}
 }
 

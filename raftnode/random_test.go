@@ -111,6 +111,9 @@ func runRandom(t *testing.T, seed uint64) {
 
 // comeIn lets people use the circle until goHome, and update their boxes within span.
 func (w *world) comeIn(seed uint64, people int, draws uint64, span time.Duration) {
+	for _, b := range w.c.All() {
+		b.SetRoom(1 << 30) // see forGood
+	}
 	w.people.Go(func() { w.update(rand.New(rand.NewPCG(seed, 100+draws)), span) })
 	for i := range people {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)+draws))
@@ -204,6 +207,8 @@ func (w *world) act(rng *rand.Rand, b *raftnodetest.Box) {
 		w.putIf(ctx, b, w.keptName(ctx, rng, b), n)
 	case k < 6:
 		w.put(ctx, b, w.keptName(ctx, rng, b), n, rng.IntN(8) == 0, true)
+	case k < 7 && n%4 == 0:
+		w.forGood(ctx, rng, b, n)
 	case k < 9:
 		w.put(ctx, b, fmt.Sprintf("r%d", rng.IntN(3)), n, false, false)
 	case k < 10:
@@ -221,12 +226,17 @@ func (w *world) act(rng *rand.Rand, b *raftnodetest.Box) {
 	}
 }
 
-func (w *world) put(ctx context.Context, b *raftnodetest.Box, name string, n int, large, audit bool) {
+// textOf is the content of a call; a large one has a chunk.
+func textOf(n int, large bool) string {
 	text := fmt.Sprintf("<%d>", n)
 	if large {
 		text += strings.Repeat(".", 40_000)
 	}
-	life := b.Life()
+	return text
+}
+
+func (w *world) put(ctx context.Context, b *raftnodetest.Box, name string, n int, large, audit bool) {
+	text, life := textOf(n, large), b.Life()
 	out, kept, err := b.Put(ctx, w.space, name, []byte(text))
 	if err != nil || b.Life() != life || life%2 == 0 {
 		return // nobody was told anything

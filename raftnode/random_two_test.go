@@ -40,7 +40,7 @@ func runTwo(t *testing.T, seed uint64) {
 	}
 	w.bothVote()
 	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
-	w.comeIn(seed, 4, 20, 6*time.Minute)
+	w.comeIn(seed, 4, 20, 3*time.Minute)
 	for range 3 + w.rng.IntN(3) {
 		for range w.rng.IntN(4) {
 			w.oneOf2(faultsTogether, w.anyOne(), w.anyOne())

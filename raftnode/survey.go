@@ -43,7 +43,30 @@ func (n *Node) survey(ctx context.Context, tell func(chunk.Hash)) (silent chunk.
 	if err := n.needed(ctx, tell); err != nil {
 		return 0, err
 	}
+	if err := n.forgetSettled(reps); err != nil { // a disk that takes nothing at all needs the room more
+		n.log.Warn("settled writes may come back", "err", err)
+	}
 	return silent, n.holdsJust(ctx, reps)
+}
+
+// forgetSettled has journals and states note on disk what is settled: a write that a power cut brought
+// back would wait for ever for bytes that were cleared away.
+func (n *Node) forgetSettled(reps map[ident.ShardID]*replica) (err error) {
+	n.mu.Lock()
+	spaces := maps.Clone(n.spaces)
+	n.mu.Unlock()
+	for _, s := range spaces {
+		s.mu.Lock()
+		j := s.journal
+		s.mu.Unlock()
+		if j != nil {
+			err = errors.Join(err, j.Sync())
+		}
+	}
+	for _, rep := range reps {
+		err = errors.Join(err, rep.state.Flush())
+	}
+	return err
 }
 
 // held returns the replicas of this box.

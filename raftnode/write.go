@@ -480,6 +480,8 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	var holders []ident.ReplicaID
 	if s.n.hasAll(hs) { // of a copy, this box may owe them
 		holders = m.replicasOf(s.n.cfg.Box)
+	} else {
+		last = fmt.Errorf("%w: %w", ErrApart, chunk.ErrMissing)
 	}
 	to := s.pushOrder(m)
 	var sending []ident.ReplicaID

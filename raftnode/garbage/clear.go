@@ -23,6 +23,8 @@ func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err e
 	if err != nil {
 		return 0, fmt.Errorf("what is needed is not known: %w", err)
 	}
+	removed := 0
+	defer func() { c.cleared(removed) }()
 	for h := range c.cfg.Chunks.All() {
 		if ctx.Err() != nil {
 			break
@@ -32,9 +34,7 @@ func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err e
 		}
 		switch err := watch.Remove(h, silent); {
 		case err == nil:
-			c.mu.Lock()
-			c.last.Removed++
-			c.mu.Unlock()
+			removed++
 		case errors.Is(err, chunk.ErrRescued):
 			spared++
 		case !errors.Is(err, chunk.ErrLeased):
@@ -42,4 +42,12 @@ func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err e
 		}
 	}
 	return spared, ctx.Err()
+}
+
+func (c *Collector) cleared(chunks int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last.Removed += chunks; chunks > 0 {
+		c.cfg.Logger.Info("garbage removed", "chunks", chunks)
+	}
 }

@@ -259,6 +259,26 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	return nil
 }
 
+// Sync has no later start bring back a write that is resolved.
+func (j *Journal) Sync() error {
+	j.turn <- struct{}{}
+	defer j.giveTurn()
+	if j.closed {
+		return ErrClosed
+	}
+	err := j.file.prepare(j.bodies)
+	if err == nil {
+		err = j.tellResolved()
+	}
+	if err == nil {
+		err = j.file.sync()
+	}
+	if err != nil {
+		return fmt.Errorf("sync journal: %w", err)
+	}
+	return nil
+}
+
 // tellResolved writes what is resolved, without a sync. Callers hold turn.
 func (j *Journal) tellResolved() error {
 	if j.closed {
