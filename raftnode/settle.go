@@ -67,7 +67,7 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 			r.debt.expect(index, w.Op.Content, boxesOf(m, e.Holders))
 		}
 		if r.reckoning.learn(catalog.View{Reader: tx}, r.n.now()) {
-			r.n.log.Info("space has switched", "shard", r.shard, "index", index)
+			r.n.switched(r.shard, catalog.View{Reader: tx})
 		}
 		if err == nil && w.Op.Kind == catalog.Purge {
 			r.purged()

@@ -2,12 +2,14 @@ package raftnode
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/directory"
 )
 
 // keepTidy has the spaces that this box leads do what nobody's write asks for: switch to the
@@ -63,5 +65,37 @@ func (n *Node) tidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
 	_, err = n.settle(ctx, shard, writeKey(id), entry{Kind: entryWrite, Body: body})
+	return err
+}
+
+// switched is told that a space has converted all its names, and has the diary tell its owner which got a
+// number. Every replica says so, under one ID.
+func (n *Node) switched(shard ident.ShardID, v catalog.View) {
+	n.log.Info("space has switched", "shard", shard)
+	var row directory.Numbered
+	if row.Paths, row.More = v.Numbered(directory.MaxNumbered); len(row.Paths) == 0 {
+		return
+	}
+	id := catalog.Digest{}.And(fmt.Append(nil, shard, row.Paths))
+	n.spawn(func(ctx context.Context) {
+		select {
+		case <-n.started:
+		case <-ctx.Done():
+		}
+		for ctx.Err() == nil && n.tellNumbered(ctx, shard, id, row) != nil {
+			pause(ctx, retryMax)
+		}
+	})
+}
+
+func (n *Node) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row directory.Numbered) error {
+	err := n.Directory(func(v directory.View) error {
+		space, _ := v.Space(shard)
+		row.Whose = space.Owner
+		return nil
+	})
+	if err == nil && row.Whose != "" {
+		_, err = n.Command(ctx, directory.Command{ID: id, Diary: row.Entry()})
+	}
 	return err
 }

@@ -57,6 +57,9 @@ func (w *Watch) DiaryFor(reader ident.AccountID, in *words.Words, limit int) (li
 			if r, ok := e.RoomMade(); ok && r.Whose != reader {
 				continue
 			}
+			if n, ok := e.Numbered(); ok && n.Whose != reader {
+				continue
+			}
 			if line, ok := Tell(in, inFull(v, e), now); ok && len(lines) < limit {
 				lines = append(lines, line)
 			}
@@ -136,6 +139,9 @@ func Tell(w *words.Words, e directory.Entry, now time.Time) (Line, bool) {
 func diaryPairs(w *words.Words, e directory.Entry, now time.Time) (pairs []any) {
 	if r, ok := e.RoomMade(); ok {
 		return []any{"names", w.Names(r.Names, r.More)}
+	}
+	if n, ok := e.Numbered(); ok {
+		return []any{"names", w.Names(n.Paths, n.More)}
 	}
 	a := e.About
 	at := time.UnixMilli(e.Time)

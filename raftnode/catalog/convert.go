@@ -68,9 +68,26 @@ func (t *txn) number(e Entry, rival string) {
 		if _, too := t.entryAt(e.Dir, numbered(rival, n)); !taken && !too {
 			e.Name = numbered(e.Name, n)
 			t.attach(e)
+			key := idKey(tableNumbered, e.Node, 0)
+			t.tx.Put(key, nil)
+			t.expire(t.meta.Time+Keep, key)
 			return
 		}
 	}
+}
+
+// Numbered returns the paths of at most limit files and directories that got a number at the
+// switch, without the first slash, and how many more there are.
+func (v View) Numbered(limit int) (paths []string, more int) {
+	for k := range v.Reader.Scan([]byte{tableNumbered}, nil) {
+		if len(paths) >= limit {
+			more++
+		} else if path, ok := v.Path(NodeID(k[1:])); ok {
+			paths = append(paths, path[1:])
+		}
+	}
+	slices.Sort(paths)
+	return paths, more
 }
 
 // numbered returns "name (2).ext".

@@ -426,3 +426,17 @@ func TestAConvertedNameIsStillFound(t *testing.T) {
 		}
 	}
 }
+
+// Bob's program still has the ETag of a version that went beside.
+func TestIfMatchFollowsAVersionBesideOnlyWhenPromised(t *testing.T) {
+	s := risen(t)
+	s.script("f=0")
+	edit := s.putOp("/f", "B1")
+	s.script("f=A")
+	tag := s.do(bob, edit).Version
+	edit.Content, edit.Base, edit.If.Match = text("B2"), tag, &tag
+	s.wantStatus(s.do(bob, edit), Precondition)
+	s.wantStatus(s.do(bob, Op{Kind: Remove, Node: edit.Node, Base: tag, If: edit.If}), Precondition)
+	s.apply(promised(s.write(bob, edit)))
+	s.want("/f", "A", "/f (kept at Mill Lane, 12 Nov)", "B2")
+}

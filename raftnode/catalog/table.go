@@ -25,6 +25,7 @@ const (
 	tableTokens   = 0x1c // token → node
 	tableDoomed   = 0x1d // node whose entries or versions are being purged → nothing
 	tableDigests  = 0x1e // directory → Digest
+	tableNumbered = 0x1f // node that got a number at the switch → nothing, for 30 days
 )
 
 // meta counts what the tables hold.

@@ -129,6 +129,11 @@ func (t *txn) matches(e Entry) bool {
 		return false
 	}
 	m := t.op.If.Match
+	if m != nil && !t.old() && !t.w.Promised && t.op.Node != Root {
+		if n, _, _ := t.resolve(t.op.Node); n != e.Node {
+			return false // that version stands beside by now, and its author can still be told
+		}
+	}
 	return m == nil || *m == e.Version || *m == t.op.Base && t.base == e.Version
 }
 
