@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// leaving is a removed file or folder that may go for good to make room.
+// leaving is a removed file, or one in a removed folder, that may go for good to make room.
 type leaving struct {
 	Space ident.ShardID `cbor:"1,keyasint"`
 	Mark  catalog.Mark  `cbor:"2,keyasint"`
@@ -98,8 +98,8 @@ func (n *Node) removedBy(author ident.AccountID, limit int) (rows []leaving, err
 			continue
 		}
 		err = rep.state.View(func(rd kv.Reader) error {
-			for _, r := range (catalog.View{Reader: rd}).RemovedFirst(limit) {
-				rows = append(rows, leaving{space.ID, r.Mark(), r.Entry.Name, r.Time})
+			for _, p := range (catalog.View{Reader: rd}).Pieces(limit) {
+				rows = append(rows, leaving{space.ID, p.Mark, p.Name, p.Time})
 			}
 			return nil
 		})

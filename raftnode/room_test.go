@@ -180,6 +180,35 @@ func TestRoomIsMadeOfTheOldestThatHelps(t *testing.T) {
 	}
 }
 
+func TestRoomTakesAFolderFileByFile(t *testing.T) {
+	for _, boxes := range []string{"a", "a b c"} {
+		inTight(t, boxes, func(w tight) {
+			_, _, err := w.a.Node.Space(w.files).Write(w.ctx, w.a.Account, catalog.Op{Kind: catalog.Mkdir, Name: "films"}, 0)
+			w.must(err)
+			for i := range 5 {
+				mustPut(w.T, w.ctx, w.a, w.files, "films/"+strconv.Itoa(i), noise(byte(i), unit))
+			}
+			w.removes("films")
+			w.removes("young", noise(5, unit))
+			w.fill()
+			w.fits(noise(6, 2*unit), 2*unit)
+			w.left("films young")
+			time.Sleep(2 * time.Second)
+			w.whole()
+			w.at(noise(2, unit), boxes)
+			w.must(w.a.Node.Directory(func(v directory.View) error {
+				if r, _ := v.Diary(1)[0].RoomMade(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
+					w.Errorf("the diary: %+v", r)
+				}
+				return nil
+			}))
+			_, err = w.writes("more", noise(7, 3*unit), 3*unit)
+			w.must(err)
+			w.left("young")
+		})
+	}
+}
+
 func TestRoomForAnUnknownLength(t *testing.T) {
 	inTight(t, "a", func(w tight) {
 		for i, name := range strings.Fields("1 2 3 4") {

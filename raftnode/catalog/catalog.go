@@ -284,6 +284,8 @@ type Removed struct {
 	Cursor string `cbor:"6,keyasint,omitempty"`
 	// Date is stored from level 2 on, and told as Time.
 	Date int64 `cbor:"7,keyasint,omitempty"`
+	// Lacks is how many files of a directory have ended before it; from level 2 on.
+	Lacks int `cbor:"8,keyasint,omitempty"`
 }
 
 // Lock keeps other accounts from changing a node, and what is in it unless

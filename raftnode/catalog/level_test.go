@@ -220,7 +220,7 @@ func (s *space) wantNothingKept() {
 			}
 		}
 	}
-	if m := s.view().meta(); m.Stats.Kept != 0 || m.Doomed != 0 || len(s.view().RemovedFirst(1)) != 0 {
+	if m := s.view().meta(); m.Stats.Kept != 0 || m.Doomed != 0 || len(s.view().Removed("", 1)) != 0 {
 		s.t.Errorf("left over: %+v", m)
 	}
 }

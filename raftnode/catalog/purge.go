@@ -34,17 +34,10 @@ func (t *txn) tidy() Outcome {
 	return t.purgeMarked()
 }
 
-// purgeMarked ends rows of the removed before their time. What is not there as the author
-// saw it is passed over.
+// purgeMarked ends rows of the removed, or files inside them, before their time. What is not there
+// as the author saw it is passed over.
 func (t *txn) purgeMarked() Outcome {
-	for _, m := range t.op.Purge {
-		var r Removed
-		at, _ := t.node(m.Node)
-		if key := removedKey(at.Removed, m.Node); t.get(key, &r) && (Removed{Entry: t.listed(r.Entry)}).Mark() == m {
-			t.tx.Delete(expiryKey(r.Time+Keep, key))
-			t.drop(key)
-		}
-	}
+	t.endMarked(t.op.Purge)
 	for range tidyRounds {
 		t.purge()
 	}

@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// Mark names one row of the removed with all that ends with it. It has another if it was restored and removed
-// again, or if the log put more into it before its removal than a box apart could see.
+// Mark names one row of the removed with all that ends with it, or a Piece. It has another if it was restored and
+// removed again, or if the log put more into it before its removal than a box apart could see.
 type Mark struct {
 	Node   NodeID  `cbor:"1,keyasint"`
 	Placed WriteID `cbor:"2,keyasint"`
@@ -24,22 +24,13 @@ func (r Removed) Mark() Mark {
 
 // Removed returns at most limit files and directories that can be restored, the
 // latest first, beginning behind the row that has the cursor from ("" for the first).
-func (v View) Removed(from string, limit int) []Removed {
+func (v View) Removed(from string, limit int) (list []Removed) {
 	prefix := []byte{tableRemoved}
 	start := prefix
 	if b, err := hex.DecodeString(from); err == nil && from != "" {
 		start = append(append(prefix[:1:1], b...), 0)
 	}
-	return v.removed(v.Reader.Scan(prefix, start), limit)
-}
-
-// RemovedFirst returns at most limit files and directories that can be restored, the earliest first.
-func (v View) RemovedFirst(limit int) []Removed {
-	return v.removed(v.Reader.Back([]byte{tableRemoved}, nil), limit)
-}
-
-func (v View) removed(rows iter.Seq2[[]byte, []byte], limit int) (list []Removed) {
-	for k, b := range rows {
+	for k, b := range v.Reader.Scan(prefix, start) {
 		if len(list) >= limit {
 			break
 		}

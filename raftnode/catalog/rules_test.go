@@ -187,7 +187,7 @@ func TestAMoveReplacesOnlyWhatItsAuthorSaw(t *testing.T) {
 
 func (s *space) purgeOp() Op {
 	op := Op{Kind: Purge}
-	for _, r := range s.view().RemovedFirst(MaxPurge) {
+	for _, r := range s.view().Removed("", MaxPurge) {
 		op.Purge = append(op.Purge, r.Mark())
 	}
 	return op
@@ -206,7 +206,8 @@ func TestRemovedForGood(t *testing.T) {
 	}
 	s.now++
 	s.script("-d")
-	rows := s.view().RemovedFirst(5)
+	rows := s.view().Removed("", 5)
+	slices.Reverse(rows)
 	if got := len(slices.Collect(s.view().Under(rows[1].Entry.Node))); rows[0].Path != "/f" || got != 6*purgeSteps {
 		t.Errorf("the first is %s, the directory has %d contents", rows[0].Path, got)
 	}

@@ -207,7 +207,7 @@ func (o *Op) Shares(id WriteID, later Op) bool {
 	// A purge goes after what may have put its rows among the removed, or takes something out of them.
 	if later.Kind == Purge {
 		return slices.ContainsFunc(later.Purge, func(m Mark) bool { return m.Node == made || m.Node == o.Node }) ||
-			o.Kind == Restore || o.Kind == Move || o.Kind == Remove
+			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || o.Kind == Purge
 	}
 	for _, n := range [...]NodeID{later.Node, later.Dir, later.ToDir} {
 		if n != Root && (n == made || n == o.Node) {

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"path"
 	"strconv"
 	"strings"
 
@@ -11,13 +12,14 @@ import (
 // It is for their owner's eyes alone.
 type RoomMade struct {
 	Whose ident.AccountID
-	Names []string
-	More  int // for whose names the row had no place
+	Names []string // of a file in a removed folder: "folder/file"
+	More  int      // for whose names the row had no place
 }
 
 const (
 	whatRoomMade = "room-made"
-	nameFields   = 14 // each has names with slashes between them
+	nameFields   = 14
+	nameGap      = "//" // between the names in a field
 )
 
 func nameField(i int) string { return "names-" + strconv.Itoa(i) }
@@ -27,14 +29,17 @@ func (r RoomMade) Entry() *Entry {
 	about := map[string]string{"account": string(r.Whose)}
 	field := 0
 	for _, name := range r.Names {
-		if len(about[nameField(field)])+len(name) >= maxText {
+		if len(name) > maxText {
+			name = path.Base(name)
+		}
+		if has := about[nameField(field)]; has != "" && len(has+nameGap+name) > maxText {
 			field++
 		}
 		if field >= nameFields || checkText(name) != nil {
 			r.More++
 			continue
 		}
-		about[nameField(field)] = strings.TrimPrefix(about[nameField(field)]+"/"+name, "/")
+		about[nameField(field)] = strings.TrimPrefix(about[nameField(field)]+nameGap+name, nameGap)
 	}
 	about["more"] = strconv.Itoa(r.More)
 	return &Entry{What: whatRoomMade, About: about}
@@ -49,7 +54,7 @@ func (e Entry) RoomMade() (r RoomMade, ok bool) {
 	r.More, _ = strconv.Atoi(e.About["more"]) // a text that is no number counts as none
 	for i := range nameFields {
 		if names := e.About[nameField(i)]; names != "" {
-			r.Names = append(r.Names, strings.Split(names, "/")...)
+			r.Names = append(r.Names, strings.Split(names, nameGap)...)
 		}
 	}
 	return r, true
