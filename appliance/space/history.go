@@ -52,6 +52,8 @@ type Gone struct {
 	// Refused is true when it never was in the tree: bytes of a write that could
 	// not be carried out, and were not thrown away.
 	Refused bool
+	// Lacks is how many files of a directory have gone for good to make room.
+	Lacks int
 }
 
 // Removed returns up to limit of what was removed, and the cursor with which the
@@ -65,7 +67,7 @@ func (f *FS) Removed(ctx context.Context, cursor string, limit int) (page []Gone
 		p := "/" + strings.TrimPrefix(r.Path, "/")
 		info := infoOf(p, r.Entry)
 		info.Name = r.Entry.Name
-		page = append(page, Gone{Info: info, At: timeOf(r.Time), By: r.By, Refused: r.Refused != 0})
+		page = append(page, Gone{Info: info, At: timeOf(r.Time), By: r.By, Refused: r.Refused != 0, Lacks: r.Lacks})
 	}
 	if len(rows) == limit && limit > 0 {
 		next = rows[limit-1].Cursor

@@ -68,6 +68,7 @@ type finding struct {
 	about   map[string]string
 	since   time.Time
 	details []string
+	variant string // where "fault.CODE.PART.VARIANT" has words, those are said
 }
 
 // scene is what the rows look at.
@@ -103,7 +104,13 @@ func (r row) tell(w *words.Words, f finding) Fault {
 	for k, v := range f.about {
 		pairs = append(pairs, k, v)
 	}
-	text := func(part string) string { return words.Capital(w.Say("fault."+string(r.code)+"."+part, pairs...)) }
+	text := func(part string) string {
+		key := "fault." + string(r.code) + "." + part
+		if other := key + "." + f.variant; w.Has(other) {
+			key = other
+		}
+		return words.Capital(w.Say(key, pairs...))
+	}
 	return Fault{Code: r.code, Weight: r.weight, Since: f.since, Details: f.details,
 		What: text("what"), Lost: text("lost"), Heals: text("heals"), Do: text("do"), Help: text("help")}
 }

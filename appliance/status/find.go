@@ -290,7 +290,11 @@ func findDisk(full bool) func(*scene) []finding {
 		if d.Total == 0 || full != isFull || !isFull && !isLow {
 			return nil
 		}
-		return []finding{s.aboutBox(s.Self, "free", s.Words.Bytes(d.Free), "total", s.Words.Bytes(d.Total))}
+		f := s.aboutBox(s.Self, "free", s.Words.Bytes(d.Free), "total", s.Words.Bytes(d.Total), "reserve", s.Words.Bytes(ReserveBytes))
+		if slices.ContainsFunc(s.Circle.Boxes, BoxFacts.holdsRoomBack) {
+			f.variant = "old"
+		}
+		return []finding{f}
 	}
 }
 

@@ -230,7 +230,7 @@ func TestTroubleInWords(t *testing.T) {
 	w, b := ada(t)
 	w.store("ada").Fail(space.ErrFull)
 	body, _ := b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	has(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once")
+	has(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once", "What others have removed keeps its room")
 	w.store("ada").Fail(os.ErrInvalid)
 	body, _ = b.post("/files/ada?do=mkdir", "folder", "x")
 	if strings.Contains(body, "invalid argument") {

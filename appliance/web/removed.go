@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"redhen/appliance/space"
+	"redhen/appliance/status"
 	"redhen/appliance/trash"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
@@ -18,13 +19,18 @@ type removedBody struct {
 	Lines              []removedLine
 	Next               string
 	URL                string
-	OldBoxes           string // why nothing can be removed for good
+	OldBoxes           string        // why nothing can be removed for good
+	Went               []status.Line // for room, the latest first
 }
+
+// wentLines is how many lines of the diary the page repeats.
+const wentLines = 5
 
 type removedLine struct {
 	line
 	Node, At, By string
 	Refused      bool
+	Lacks        int
 }
 
 func (q *request) removedPage() error {
@@ -40,12 +46,15 @@ func (q *request) removedPage() error {
 	if body.OldBoxes, err = q.oldBoxes(); err != nil {
 		return err
 	}
+	if body.Went, err = q.cfg.Status.RoomMade(q.Who.Account, q.Words, wentLines); err != nil {
+		return err
+	}
 	if next != "" {
 		body.Next = "?from=" + url.QueryEscape(next)
 	}
 	people := q.people()
 	for _, g := range gone {
-		body.Lines = append(body.Lines, removedLine{line: p.line(g.Info, true), Node: g.Node.String(), At: q.When(g.At), By: people[g.By], Refused: g.Refused})
+		body.Lines = append(body.Lines, removedLine{line: p.line(g.Info, true), Node: g.Node.String(), At: q.When(g.At), By: people[g.By], Refused: g.Refused, Lacks: g.Lacks})
 	}
 	return q.Show("removed", page.Page{Title: q.Say("removed.title"), Tab: "files", Body: body, Wide: true})
 }
@@ -132,7 +141,11 @@ func (p place) askForGood(ask *trash.Question, changed bool) error {
 	} else if len(ask.Albums) > 0 {
 		body.Frees = p.Say("forgood.frees.albums", "bytes", p.Words.Bytes(ask.Frees))
 	}
-	return p.Show("forgood", page.Page{Title: p.Say("forgood.title", "n", n, "name", alphabet.Shown(first.Name)), Tab: "files", Body: body})
+	title := p.Say("forgood.title", "n", n, "name", alphabet.Shown(first.Name))
+	if n == 2 {
+		title = p.Say("forgood.title.both")
+	}
+	return p.Show("forgood", page.Page{Title: title, Tab: "files", Body: body})
 }
 
 func (p place) stillShown(ask *trash.Question) (list []stillShown) {

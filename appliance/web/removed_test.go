@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/space/spacetest"
 	"redhen/appliance/trash"
+	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
@@ -59,7 +60,7 @@ func TestForGoodIsWhatWasAskedAbout(t *testing.T) {
 	one := "/removed/ada/" + nodeField.FindStringSubmatch(list)[1]
 	has(t, list, one, "/removed/ada/all")
 	all, _ := b.get("/removed/ada/all")
-	has(t, all, "Remove all 2 things for good?", "“egg.jpg”", "This frees about 6")
+	has(t, all, "Remove both for good?", "“egg.jpg”", "This frees about 6")
 	ask, _ := b.get(one)
 	body, _ := b.post(one, "seen", seenIn(ask))
 	has(t, body, "is removed for good.", "Bring back")
@@ -102,12 +103,39 @@ func (w *world) idOf(login string) (id ident.AccountID) {
 func TestOnlyTheOwnerReadsWhatMadeRoom(t *testing.T) {
 	w, b := ada(t)
 	w.admit(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.decide(directory.Command{Diary: directory.RoomMade{Whose: w.idOf("ben"), Names: []string{"secret.txt"}, More: 3}.Entry()})
-	body, _ := w.loggedIn("ben").get("/")
-	has(t, body, "went for good: “secret.txt” and 3 more.")
-	if body, _ = b.get("/"); strings.Contains(body, "secret.txt") {
-		t.Error("the keeper reads it")
+	w.decide(directory.Command{Diary: directory.RoomMade{Whose: w.idOf("ben"), Names: []string{"films/secret.txt"}, More: 3}.Entry()})
+	ben := w.loggedIn("ben")
+	for his, hers := range map[string]string{"/": "/", "/removed/ben": "/removed/ada"} {
+		body, _ := ben.get(his)
+		has(t, body, "went for good: “films/secret.txt” and 3 more.")
+		if body, _ = b.get(hers); strings.Contains(body, "secret.txt") {
+			t.Errorf("the keeper reads it at %s", hers)
+		}
 	}
+}
+
+func TestRemovedFilesTellSizesAndWhatAFolderLacks(t *testing.T) {
+	w, b := withRemoved(t)
+	files, who := w.store("ada"), w.idOf("ada")
+	write := func(op catalog.Op) {
+		if _, _, err := files.Write(t.Context(), who, op, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(catalog.Op{Kind: catalog.Mkdir, Name: "films"})
+	b.upload("/files/ada/films?do=upload", "files", "a.txt", "a")
+	b.upload("/files/ada/films?do=upload", "files", "b.txt", "b")
+	b.post("/files/ada/films?do=remove")
+	if body, _ := b.get("/removed/ada"); strings.Contains(body, "No longer whole") {
+		t.Error("a whole folder is said to lack files")
+	}
+	for _, p := range files.Pieces(9) {
+		if p.Name == "films/a.txt" {
+			write(catalog.Op{Kind: catalog.Purge, Purge: []catalog.Mark{p.Mark}})
+		}
+	}
+	body, _ := b.get("/removed/ada")
+	has(t, body, "No longer whole: one of its files", words.English().Bytes(int64(len(henPhoto)))+" · Removed")
 }
 
 func TestForGoodNamesAlbumsAndLinks(t *testing.T) {

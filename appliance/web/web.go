@@ -131,6 +131,7 @@ type Sessions interface {
 type Reports interface {
 	Report(ctx context.Context) (status.Report, error)
 	DiaryFor(reader ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
+	RoomMade(whose ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
 	care.Neighbours
 }
 

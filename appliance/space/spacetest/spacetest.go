@@ -176,6 +176,12 @@ func (s *Store) Removed(_ context.Context, from string, limit int) (removed []ca
 	return removed, nil
 }
 
+// Pieces returns the removed files that a full disk would take first.
+func (s *Store) Pieces(limit int) (pieces []catalog.Piece) {
+	s.view(func(v catalog.View) { pieces = v.Pieces(limit) })
+	return pieces
+}
+
 // Upload implements space.Store.
 func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	s.mu.Lock()

@@ -123,7 +123,7 @@ func TestAFullDisk(t *testing.T) {
 			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
 		})
 		said := c.says(0)
-		if !strings.Contains(said, "The disk of hen is full") || !strings.Contains(said, "New files cannot be kept here until there is room.") {
+		if !strings.Contains(said, "The disk of hen is full") || !strings.Contains(said, "only if it still fits or room can be made for it.") {
 			t.Errorf("redhen status says:\n%s", said)
 		}
 		if r := c.report(0); !strings.Contains(r.Sentence, "This house is full.") {
