@@ -3,6 +3,7 @@ package garbage
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"testing"
 
@@ -48,7 +49,7 @@ func TestClearTakesWhatNobodyReliesOn(t *testing.T) {
 				s, err = chunk.Open(cfg)
 				must(s, err)
 			}
-			_, err = New(Config{Chunks: s}).Clear(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.Holders, error) {
+			_, err = New(Config{Chunks: s, Logger: slog.New(slog.DiscardHandler)}).Clear(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.Holders, error) {
 				if c.meanwhile != nil {
 					return silent, c.meanwhile(s)
 				}
