@@ -314,6 +314,7 @@ func (n *Node) followCircle() {
 	first := map[ident.ShardID][]placement.Replica{}
 	err := n.Directory(func(v directory.View) error {
 		n.followRoster(v.Roster())
+		n.outside = outsideOf(v)
 		for shard, p := range v.Placements() {
 			placements[shard] = p
 			if s, ok := v.Space(shard); ok {

@@ -387,6 +387,9 @@ func (g *group) send(m *pb.Message) {
 		g.sending[to] = g.n.now()
 		g.n.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
 	}
+	if g.n.outside.withholds(box, g.shard, m) {
+		return // as if the line had lost it
+	}
 	b, err := proto.Marshal(m)
 	if err != nil {
 		g.rep.fail(fmt.Errorf("encode raft message: %w", err))

@@ -442,3 +442,22 @@ func TestNoWriteComesBackWithoutItsBytes(t *testing.T) {
 		}
 	})
 }
+
+// A space counts a box that was given up for a while longer. An old one would stop at what is written meanwhile.
+func TestABoxThatIsOutIsSentNothingMore(t *testing.T) {
+	withFiles(t, "a b c", 3, func(f files) {
+		for range 5 { // so that a leads
+			f.put("a", "before", "x")
+		}
+		f.check(errors.Join(f.c.Box("a").Reads(f.ctx, 2), f.c.Box("b").Reads(f.ctx, 2)))
+		f.together()
+		before, _, err := f.c.Box("c").Node.StateHash(f.space)
+		f.check(errors.Join(err, f.c.Gone(f.ctx, "c", "")))
+		time.Sleep(time.Millisecond)
+		f.put("a", "after", "x")
+		time.Sleep(10 * time.Millisecond)
+		if after, _, err := f.c.Box("c").Node.StateHash(f.space); after != before {
+			f.Errorf("it went from entry %d to %d, %v", before, after, err)
+		}
+	})
+}

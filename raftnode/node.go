@@ -109,6 +109,7 @@ type Node struct {
 	outbox  map[ident.BoxID]*frame
 	outSize map[ident.BoxID]int
 	beats   *beats
+	outside outside
 	fatal   error
 	quit    bool
 
