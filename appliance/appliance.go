@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -122,6 +123,7 @@ type Appliance struct {
 	tongues  *tongue.Tongues  // in which language people are spoken to
 	public   public           // the circle's name in the world
 	updater  *update.Updater  // nil where it takes no releases
+	trial    atomic.Bool      // see onTrial
 	disks    *dataDisks       // nil without a card
 
 	claimCode string // for a fresh box, a gift, and a forgotten password

@@ -69,13 +69,16 @@ func (a *Appliance) tellLevel(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// onTrial reports whether this redhen may yet be given up for the one before.
+// onTrial reports whether this redhen may yet be given up for the one before. Where the slots cannot be
+// read, it is as they said last: a box that has none to go back to must still be able to join.
 func (a *Appliance) onTrial() bool {
 	if a.updater == nil {
 		return false
 	}
-	trial, err := a.updater.OnTrial()
-	return err != nil || trial
+	if trial, err := a.updater.OnTrial(); err == nil {
+		a.trial.Store(trial)
+	}
+	return a.trial.Load()
 }
 
 // reads is the level that this box reads whatever becomes of a release on trial.

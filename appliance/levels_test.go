@@ -35,6 +35,20 @@ func TestAReleaseOnTrialPromisesNoLevel(t *testing.T) {
 	b.stop(t)
 }
 
+// Rule: a box that was started past its loader, or whose card has lost the loader's files, joins like any other.
+func TestSlotsThatCannotBeReadKeepNobodyOut(t *testing.T) {
+	a := &Appliance{updater: update.New(update.Config{System: unreadable{}})}
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if got, err := a.awaitReads(ended); got != layout.Level {
+		t.Errorf("level %d, %v", got, err)
+	}
+}
+
+type unreadable struct{ update.System }
+
+func (unreadable) OnTrial() (bool, error) { return false, errors.New("no such file") }
+
 // pipe is a stream without half-closing.
 type pipe struct{ net.Conn }
 
