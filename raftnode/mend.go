@@ -77,9 +77,7 @@ func (n *Node) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.Has
 	if len(lost) == 0 {
 		return nil
 	}
-	n.mu.Lock()
-	reps := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	reps := n.held()
 	for shard, rep := range reps {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
@@ -144,9 +142,7 @@ func (r *replica) neededOf(ctx context.Context, lost []chunk.Hash) (needed []chu
 // checkLists verifies the state files of this box, and looks for chunks that they
 // name and that are not here, as at the beginning of a scrub.
 func (n *Node) checkLists(ctx context.Context) (read, bad int) {
-	n.mu.Lock()
-	reps := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	reps := n.held()
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep := reps[shard]
 		if rep.failure() != nil {

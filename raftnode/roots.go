@@ -55,9 +55,7 @@ func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Ha
 	if err := n.neededByJournals(ctx, of(rootJournals)); err != nil {
 		return fmt.Errorf("%s: %w", rootJournals, err)
 	}
-	n.mu.Lock()
-	reps := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	reps := n.held()
 	delete(reps, ident.CircleShard) // it names none
 	for shard, rep := range reps {
 		if err := rep.neededByLog(ctx, of(rootLogs)); err != nil {
@@ -198,9 +196,7 @@ var (
 // chunks or has no state yet; a snapshot that is on its way, from here or to here; a
 // journal that could not be read.
 func (n *Node) keepsAll(ctx context.Context) error {
-	n.mu.Lock()
-	reps := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	reps := n.held()
 	if aside := n.Damaged(); len(aside) > 0 {
 		return fmt.Errorf("shard %s: %w", aside[0].Space, ErrJournalDamaged)
 	}

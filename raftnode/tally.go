@@ -125,9 +125,7 @@ func (n *Node) measure() {
 }
 
 func (n *Node) changedRows(since map[ident.ShardID]ownRow) (rows []tallyRow) {
-	n.mu.Lock()
-	replicas := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	replicas := n.held()
 	for shard, rep := range replicas {
 		if c, ok := rep.count(); ok && c != since[shard].Count {
 			if size, err := rep.size(); err == nil { // else it is being mended, or given up

@@ -32,9 +32,7 @@ func (n *Node) keepTidy(ctx context.Context) {
 
 // tidyAll takes one step in each space that waits for it, and reports whether any was taken.
 func (n *Node) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
-	n.mu.Lock()
-	reps := maps.Clone(n.replicas)
-	n.mu.Unlock()
+	reps := n.held()
 	delete(reps, ident.CircleShard)
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep, id := reps[shard], last[shard]

@@ -270,10 +270,11 @@ func (s *Space) visible() []catalog.Write {
 // send brings one write to the others until it is settled or the Node ends. What it builds on is settled before. A
 // state that has not heard of that after a long time never will: disks were lost that had it, or lied. Then it waits for nothing.
 func (s *Space) send(life context.Context, p *pending) {
+	began := time.Now() // before the wait: else each of a chain would have its own minute
 	if !s.waitFor(life, p) {
 		return
 	}
-	after, pause, began := p.write.After, retryMin, time.Now()
+	after, pause := p.write.After, retryMin
 	for life.Err() == nil {
 		select {
 		case s.slots <- struct{}{}: // for one try: what cannot be sent keeps nothing else from it
