@@ -140,6 +140,9 @@ func (p *person) arrivesInABrowser(code string) (photo []byte) {
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
 	// No multicast leaves QEMU's network: that the box answers to its names is shown in cmd/redhen/homes.
 	ctx := browser(p.t, chromedp.Flag("host-resolver-rules", "MAP *.local "+home.Host))
+	if err := chromedp.Do(ctx); err != nil {
+		p.t.Fatal(err)
+	}
 	for _, step := range []struct {
 		what string
 		do   []chromedp.Action[chromedp.Void]
@@ -155,8 +158,10 @@ func (p *person) arrivesInABrowser(code string) (photo []byte) {
 			chromedp.SetUploadFiles("form.upload input[type=file]", []string{file}, chromedp.NodeReady),
 		}},
 	} {
-		if err := chromedp.Do(ctx, step.do...); err != nil {
-			text, _ := chromedp.Run(context.WithoutCancel(ctx), chromedp.Evaluate[string]("location.href+' '+document.body.innerText"))
+		soon, end := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives it, and tells what it shows
+		defer end()
+		if err := chromedp.Do(soon, step.do...); err != nil {
+			text, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.href+' '+document.body.innerText"))
 			p.t.Fatalf("%s %s: %v\n%.2000s", p.login, step.what, err, text)
 		}
 	}
