@@ -31,9 +31,9 @@ type place struct {
 	alone bool            // nobody else had more: a part of what the log said may be lost
 }
 
-// beginAnew finds a place for a replica whose log was lost; then is called on the loop. What the log
+// beginAnew finds a place for a replica whose log was lost. What the log
 // alone knew of this box's own writes is put into the journal first.
-func (n *Node) beginAnew(ctx context.Context, rep *replica, then func(place)) {
+func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
 		err := n.keepOwn(rep.shard)
 		var p place
@@ -52,7 +52,7 @@ func (n *Node) beginAnew(ctx context.Context, rep *replica, then func(place)) {
 			}
 		}
 		if err == nil {
-			n.mail.put(func() { then(p) })
+			n.mail.put(func() { n.begunAnew(rep, p) })
 			return
 		}
 		n.log.Info("cannot begin anew yet", "shard", rep.shard, "err", err)
@@ -93,26 +93,12 @@ func (n *Node) logGone(g *group) {
 	if err := rep.noteLost(); err != nil {
 		n.trouble(g.shard, err)
 	}
-	n.spawn(func(context.Context) {
-		n.beginAnew(rep.life, rep, func(p place) { n.moveLost(g, p) })
-	})
+	n.reopen(rep)
 }
 
-// moveLost moves a replica whose group still stands to its new place; on the loop.
-func (n *Node) moveLost(g *group, p place) {
-	if n.groups[g.shard] != g {
-		return // given up meanwhile, or begun anew
-	}
-	n.moveTo(g, p.id, func(rep *replica) error { return inOrder(n.anewSteps(rep, p)) }, func(err error) {
-		if err == nil {
-			n.hasPlace(g.rep, p)
-		}
-	})
-}
-
-// begunAnew starts a replica that never ran in its new place; on the loop.
+// begunAnew starts a replica in its new place; on the loop.
 func (n *Node) begunAnew(rep *replica, p place) {
-	if n.replica(rep.shard) != rep {
+	if rep.in() != logless {
 		return // it has a place already
 	}
 	if err := inOrder(n.anewSteps(rep, p)); err != nil {

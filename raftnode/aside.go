@@ -24,10 +24,10 @@ func (r *replica) isBefore(era uint64) bool {
 
 // leaveEra puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
 func (n *Node) leaveEra(g *group) {
-	if g.leaving {
+	if g.standing == outgoing {
 		return
 	}
-	g.leaving = true
+	move(&g.standing, outgoing)
 	n.spawn(func(context.Context) {
 		life := g.rep.life // another replica in its place does as it must
 		for n.fetchEra(life, g.rep) != nil {
@@ -50,12 +50,7 @@ func (n *Node) leaveLost(ctx context.Context, rep *replica) error {
 	if err := n.fetchEra(ctx, rep); err != nil {
 		return err
 	}
-	n.mail.put(func() {
-		if rep.lost { // it never ran
-			n.spawn(rep.run)
-		}
-		n.finishEra(rep)
-	})
+	n.mail.put(func() { n.finishEra(rep) })
 	return nil
 }
 
@@ -92,10 +87,10 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 // finishEra brings the replica to its end. Up to the last step nothing is changed on disk that the next start
 // would not do again; on the loop.
 func (n *Node) finishEra(rep *replica) {
-	if n.groupOf(rep) == nil && !(rep.lost && n.replica(rep.shard) == rep) {
+	if n.groupOf(rep) == nil && rep.in() != logless {
 		return
 	}
-	delete(n.groups, rep.shard)
+	n.endGroup(rep)
 	n.endWork(rep, func() error {
 		err := n.keepOwn(rep.shard)
 		if err == nil && rep.logGoesOn() {
@@ -166,7 +161,7 @@ func (n *Node) putAside(rep *replica) error {
 	delete(n.replicas, rep.shard)
 	n.mu.Unlock()
 	n.cfg.Log.Forget(rep.shard)
-	rep.end()
+	rep.enter(ended)
 	n.spawn(func(context.Context) {
 		if err := n.openBranch(path); err != nil {
 			n.trouble(rep.shard, err)

@@ -167,9 +167,8 @@ func (n *Node) createAgain(shard ident.ShardID, id ident.ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	if !rep.damaged && !rep.lost {
-		rep.lost = true
-		rep.fail(ErrLogLost)
+	if !rep.in().waits() {
+		rep.enter(logless)
 		if err := rep.noteLost(); err != nil {
 			return errors.Join(err, rep.state.Close())
 		}
@@ -205,7 +204,7 @@ func (n *Node) giveUp(g *group) {
 // endReplica forgets a replica and its log, and has its applier remove the state.
 func (n *Node) endReplica(rep *replica) {
 	n.log.Info("replica ends", "shard", rep.shard, "replica", rep.id)
-	delete(n.groups, rep.shard)
+	n.endGroup(rep)
 	n.mu.Lock()
 	delete(n.replicas, rep.shard)
 	n.mu.Unlock()
@@ -218,7 +217,7 @@ func (n *Node) endReplica(rep *replica) {
 			n.log.Warn("remove state", "shard", rep.shard, "err", err)
 		}
 	})
-	rep.end()
+	rep.enter(ended)
 }
 
 // removeState removes a state file with its notes.
@@ -380,8 +379,8 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 	// A directory that never heard of the number here is older than the replica.
 	newer := g != nil && g.id >= p.Next
 	if g != nil {
-		g.unplaced = !newer && (mine == nil || mine.ID != g.id) && shard != ident.CircleShard
-		if g.unplaced && g.gone {
+		g.place(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
+		if g.standing == gone {
 			n.giveUp(g)
 			g = nil
 		}

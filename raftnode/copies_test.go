@@ -135,7 +135,7 @@ func TestANewLeadersSnapshotTakesThePlaceOfOneThatStalls(t *testing.T) {
 		n.do(func() { n.groups[7].step(fresh, snap(fresh, 6)) })
 		synctest.Wait()
 		n.do(func() {
-			if f := n.groups[7].fetching; f == nil || f.from != fresh {
+			if f := n.groups[7].fetch; n.groups[7].intake != fetching || f.from != fresh {
 				t.Errorf("it is not fetched from the new leader: %+v", f)
 			}
 		})

@@ -14,7 +14,7 @@ func (n *Node) askCounted() {
 		n.followCircle()
 	}
 	for shard, g := range n.groups {
-		if !g.unplaced {
+		if g.standing != unplaced {
 			continue
 		}
 		q := askCounted{shard, g.id, appliedIndex(g.rep.state)}
@@ -35,8 +35,8 @@ func (n *Node) hearCounts(from ident.BoxID, f frame) {
 	}
 	for _, t := range f.Gone {
 		g := n.groups[t.Shard]
-		if g != nil && g.id == t.To && g.unplaced && !g.gone {
-			g.gone = true
+		if g != nil && g.id == t.To && g.standing == unplaced {
+			move(&g.standing, gone)
 			n.followCircle()
 		}
 	}
@@ -47,4 +47,14 @@ func (n *Node) hearCounts(from ident.BoxID, f frame) {
 // numbers are never used again, that is for ever.
 func (g *group) removed(q askCounted) bool {
 	return g.rep.failure() == nil && len(g.mem.boxes) > 0 && appliedIndex(g.rep.state) >= q.Applied && !g.mem.has(q.From)
+}
+
+// place notes whether the placement names the replica here.
+func (g *group) place(named bool) {
+	switch {
+	case named && (g.standing == unplaced || g.standing == gone):
+		move(&g.standing, placed)
+	case !named && g.standing == placed:
+		move(&g.standing, unplaced)
+	}
 }

@@ -111,16 +111,10 @@ func (n *Node) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
 func (n *Node) dropReplica(shard ident.ShardID) (held bool) {
 	delete(n.unbegun, shard)
 	rep := n.replica(shard)
-	switch {
-	case rep == nil:
-		return false
-	case n.groupOf(rep) != nil:
+	if rep != nil && rep.in() != ending && rep.in() != ended {
 		n.endReplica(rep)
-	case rep.damaged || rep.lost: // it waits for houses that have nothing to give any more
-		n.endReplica(rep)
-		n.spawn(rep.run) // it never ran, and has its last work to do
 	}
-	return true
+	return rep != nil
 }
 
 // dropJournal removes a journal in which nothing waits.

@@ -76,10 +76,10 @@ func (n *Node) beginEra(g *group, note eraNote, then func(error)) {
 
 // moveTo ends a group, moves its replica to another number, and begins anew with it;
 // on the loop. What the group gave to the log and to the applier comes first.
-func (n *Node) moveTo(g *group, id ident.ReplicaID, move func(*replica) error, then func(error)) {
+func (n *Node) moveTo(g *group, id ident.ReplicaID, steps func(*replica) error, then func(error)) {
 	rep := g.rep
-	delete(n.groups, g.shard)
-	n.endWork(rep, func() error { return move(rep) }, func(err error) {
+	n.endGroup(rep)
+	n.endWork(rep, func() error { return steps(rep) }, func(err error) {
 		if err != nil { // the replica may be closed by now
 			n.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.shard, id, err))
 		} else {

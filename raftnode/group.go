@@ -28,10 +28,7 @@ type group struct {
 	term     uint64
 	leadless time.Time // since when no leader is known; zero while one is
 
-	offering bool // this box is about to go on with a shard that lost most of its voters
-	unplaced bool // the placement does not name this replica any more
-	gone     bool // and neither does the membership, as another replica said
-	leaving  bool // the shard goes on in an era of which this replica is no part
+	standing standing
 
 	eager  int // ticks in which a fresh shard's first replica asks for votes at once
 	asleep bool
@@ -43,10 +40,10 @@ type group struct {
 	mark      uint64 // tail one beat ago
 	brake     brake
 
-	installing bool          // a snapshot is being put in place
-	held       []*pb.Message // storage appends that wait for it
-	fetching   *fetching     // a snapshot is on its way here; nil: none
-	sending    map[ident.ReplicaID]time.Time
+	intake  intake
+	held    []*pb.Message // storage appends that wait while a snapshot is installed
+	fetch   fetch         // while one is fetched
+	sending map[ident.ReplicaID]time.Time
 
 	whole    map[ident.ReplicaID]wholeness // at the leader
 	writer   writerRun
@@ -306,10 +303,10 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 func (g *group) append(m *pb.Message) {
 	g.noteTail(m.GetEntries())
 	switch {
-	case g.installing:
+	case g.intake == installing:
 		g.held = append(g.held, m)
 	case !raft.IsEmptySnap(m.GetSnapshot()):
-		g.installing = true
+		move(&g.intake, installing)
 		g.rep.install(m.GetSnapshot(), func(err error) { g.installed(m, err) })
 	default:
 		g.write(m)
@@ -327,7 +324,7 @@ func (g *group) installed(m *pb.Message, err error) {
 		return
 	}
 	g.mem = *g.rep.members.Load()
-	g.installing = false
+	move(&g.intake, noSnapshot)
 	g.write(m)
 	held := g.held
 	g.held = nil
@@ -404,7 +401,7 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 	if g.n.groups[g.shard] != g {
 		return
 	}
-	if g.installing {
+	if g.intake == installing {
 		changes = nil // raft has the membership of the snapshot, which is newer
 	}
 	for _, cc := range changes {
@@ -424,7 +421,7 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 func (g *group) settled() bool {
 	st := g.rn.Status()
 	last, err := g.rep.log.LastIndex()
-	if err != nil || st.GetCommit() != last || st.Applied != last || g.installing || len(g.sending) > 0 || len(g.reading) > 0 {
+	if err != nil || st.GetCommit() != last || st.Applied != last || g.intake == installing || len(g.sending) > 0 || len(g.reading) > 0 {
 		return false
 	}
 	var live []ident.ReplicaID
@@ -462,7 +459,7 @@ func (g *group) hearSleep(s sleep) {
 	last, err := g.rep.log.LastIndex()
 	st := g.rn.BasicStatus()
 	if err != nil || s.To != g.id || s.Leader != g.lead || s.Term != st.GetTerm() ||
-		s.Index != last || st.GetCommit() != last || st.Applied != last || g.installing {
+		s.Index != last || st.GetCommit() != last || st.Applied != last || g.intake == installing {
 		return // stays awake: the digest of the next beats will tell the leader
 	}
 	g.asleep = true

@@ -127,7 +127,7 @@ func (n *Node) reopen(rep *replica) {
 	if n.groupOf(rep) == nil {
 		return
 	}
-	delete(n.groups, rep.shard)
+	n.endGroup(rep)
 	rep.work.put(func() {
 		if err := rep.state.Close(); err != nil {
 			n.log.Warn("close state", "shard", rep.shard, "err", err)
@@ -141,7 +141,7 @@ func (n *Node) reopen(rep *replica) {
 
 // replaceReplica puts a freshly opened replica in the place of rep; on the loop.
 func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
-	rep.end()
+	rep.enter(ended)
 	fresh, err := openReplica(n, rep.shard, id)
 	if err == nil {
 		n.mu.Lock()

@@ -418,14 +418,12 @@ func (n *Node) hear(from ident.BoxID, f frame) {
 
 // startGroup begins to drive a replica. On the loop, or before it runs.
 func (n *Node) startGroup(rep *replica) error {
-	switch {
-	case rep.damaged:
+	switch rep.in() {
+	case stateless:
 		n.spawn(func(context.Context) { n.rebuild(rep.life, rep) })
 		return nil
-	case rep.lost:
-		n.spawn(func(context.Context) {
-			n.beginAnew(rep.life, rep, func(p place) { n.begunAnew(rep, p) })
-		})
+	case logless:
+		n.spawn(func(context.Context) { n.beginAnew(rep.life, rep) })
 		return nil
 	}
 	g, err := newGroup(n, rep)
@@ -433,6 +431,7 @@ func (n *Node) startGroup(rep *replica) error {
 		return err
 	}
 	n.groups[rep.shard] = g
+	rep.enter(running)
 	if voters := g.mem.voters(); len(voters) == 1 && voters[0] == g.id {
 		if err := g.rn.Campaign(); err != nil { // nobody else could win
 			return fmt.Errorf("start raft of shard %s: %w", rep.shard, err)

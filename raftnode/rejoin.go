@@ -61,7 +61,7 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 		return
 	}
 	g, rep := n.groups[ident.CircleShard], n.replica(ident.CircleShard)
-	move := func(rep *replica) error { return inOrder(n.homeSteps(rep, id)) }
+	steps := func(rep *replica) error { return inOrder(n.homeSteps(rep, id)) }
 	moved := func(err error) {
 		if err == nil {
 			n.log.Info("back in the circle", "replica", id)
@@ -71,9 +71,9 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 	}
 	switch {
 	case g != nil:
-		n.moveTo(g, id, move, moved)
-	case rep.lost: // it never ran
-		err := move(rep)
+		n.moveTo(g, id, steps, moved)
+	case rep.in() == logless:
+		err := steps(rep)
 		if err == nil {
 			n.replaceReplica(rep, id)
 		}

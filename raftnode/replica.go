@@ -44,10 +44,6 @@ type replica struct {
 	life      context.Context // ends when the replica is given up or begun anew, and with the Node
 	end       context.CancelFunc
 
-	// Set by openReplica, for startGroup: what must be healed before raft may run.
-	damaged bool // the state must be fetched
-	lost    bool // the votes are lost: another place is needed
-
 	trimmed     atomic.Bool // nothing was removed for good since the state gave its room back
 	untrimmable atomic.Bool // it could not
 
@@ -61,6 +57,7 @@ type replica struct {
 	}
 
 	mu       sync.Mutex
+	phase    phase
 	failed   error         // why this replica stopped; nil while it works
 	change   chan struct{} // closed and renewed at every change
 	snapshot *ownSnapshot  // the last one made here, while it is fresh
@@ -119,12 +116,11 @@ func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, er
 	if err := r.catchUpLog(); err != nil {
 		return nil, err
 	}
-	switch {
-	case r.lost:
-		r.fail(ErrLogLost)
+	if r.in().waits() {
+		n.log.Error("shard stops", "shard", shard, "replica", id, "err", r.failure())
+	}
+	if r.in() == logless {
 		return r, r.noteLost()
-	case r.damaged:
-		r.fail(ErrStateDamaged)
 	}
 	return r, nil
 }
@@ -137,7 +133,7 @@ func (n *Node) statePath(shard ident.ShardID, id ident.ReplicaID) string {
 func (r *replica) openState() (err error) {
 	r.state, err = kv.Open(r.path)
 	if errors.Is(err, kv.ErrDamaged) {
-		r.damaged = true
+		r.enter(stateless)
 		r.n.log.Error("state file damaged", "shard", r.shard, "err", err)
 		r.state, err = emptyState(r.path, r.n.now())
 	}
@@ -172,17 +168,17 @@ func (r *replica) catchUpLog() error {
 		return err
 	}
 	switch {
-	case r.notedLost(), r.damaged && last == 0:
-		r.damaged, r.lost = false, true
+	case r.notedLost(), r.in() == stateless && last == 0:
+		r.enter(logless)
 		return nil
-	case r.damaged:
+	case r.in() == stateless:
 		return nil
 	case index+1 < first:
-		r.damaged = true
+		r.enter(stateless)
 		return nil
 	case !r.logGoesOn():
 		if !r.resetting(index) {
-			r.lost = true
+			r.enter(logless)
 			return nil
 		}
 		if err := r.resetLog(index, term, r.members.Load().conf); err != nil {
@@ -312,6 +308,9 @@ func (r *replica) fail(err error) {
 	first := r.failed == nil
 	if first {
 		r.failed = err
+	}
+	if r.phase == running {
+		move(&r.phase, stopped)
 	}
 	r.mu.Unlock()
 	if first {

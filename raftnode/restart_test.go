@@ -24,9 +24,9 @@ func TestMembersChangedBeforeASnapshotAreNotAppliedAfterIt(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
 		n.do(func() { // raft has taken a snapshot's membership; an older change comes from the applier
-			g.installing = true
+			move(&g.intake, installing)
 			g.applied([]*pb.ConfChangeV2{{}}, 2, nil) // leaves a joint membership, which there is none
-			g.installing = false
+			move(&g.intake, noSnapshot)
 		})
 	})
 }

@@ -247,7 +247,7 @@ func (r *replica) unsettled() string {
 // begun anew; on the loop.
 func (n *Node) snapshotsMove() error {
 	for shard, g := range n.groups {
-		if shard != ident.CircleShard && (g.installing || g.fetching != nil || len(g.sending) > 0) {
+		if shard != ident.CircleShard && (g.intake != noSnapshot || len(g.sending) > 0) {
 			return fmt.Errorf("%w: a snapshot of shard %s is on its way", errUnsettled, shard)
 		}
 	}

@@ -110,11 +110,11 @@ func (r *replica) withdraw(s *ownSnapshot) {
 // fetchSnapshot brings the state that a snapshot message names, then hands the
 // message to raft. One at a time; a partial file is continued by the next try.
 func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
-	switch f := g.fetching; {
-	case g.installing:
+	switch f := &g.fetch; {
+	case g.intake == installing:
 		g.tellLost(from) // else its raft would wait for an answer
 		return
-	case f == nil:
+	case g.intake == noSnapshot:
 	case f.from != from && m.GetTerm() > f.term: // a new leader; the old one may be gone in the middle
 		f.next = func() { g.fetchSnapshot(from, m) }
 		f.end()
@@ -132,7 +132,8 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		return
 	}
 	ctx, end := context.WithCancel(g.n.life)
-	g.fetching = &fetching{from: from, term: m.GetTerm(), end: end}
+	move(&g.intake, fetching)
+	g.fetch = fetch{from: from, term: m.GetTerm(), end: end}
 	dst := g.rep.receivedPath(m.GetSnapshot().GetMetadata().GetIndex())
 	g.n.spawn(func(context.Context) {
 		defer end()
@@ -142,8 +143,8 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	})
 }
 
-// fetching is a snapshot on its way here.
-type fetching struct {
+// fetch is a snapshot on its way here.
+type fetch struct {
 	from ident.BoxID
 	term uint64
 	end  context.CancelFunc
@@ -164,8 +165,8 @@ func (r *replica) dropReceived(keep string) {
 }
 
 func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
-	next := g.fetching.next
-	g.fetching = nil
+	next := g.fetch.next
+	move(&g.intake, noSnapshot)
 	if g.n.groups[g.shard] != g {
 		return
 	}
@@ -176,7 +177,7 @@ func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 	if err == nil {
 		g.stepForeign(from, m)
 		g.ready()
-		if g.installing || appliedIndex(g.rep.state) >= m.GetSnapshot().GetMetadata().GetIndex() {
+		if g.intake == installing || appliedIndex(g.rep.state) >= m.GetSnapshot().GetMetadata().GetIndex() {
 			return
 		}
 		err = errors.New("raft has no use for it")

@@ -219,17 +219,22 @@ func (r *replica) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) er
 // to boxes that left the circle, where it has most of what is left; on the loop.
 func (n *Node) offerEras() {
 	for shard, g := range n.groups {
-		if shard == ident.CircleShard || g.offering || g.rep.failure() != nil || !g.leaderless() || !n.lostMost(g) {
+		if shard == ident.CircleShard || g.standing != placed && g.standing != unplaced || g.rep.failure() != nil || !g.leaderless() || !n.lostMost(g) {
 			continue
 		}
-		g.offering = true
+		move(&g.standing, offering)
 		voters := g.voterBoxes()
 		others := slices.DeleteFunc(n.left(g, nil), func(b ident.BoxID) bool { return !n.active(b) })
 		n.spawn(func(ctx context.Context) {
 			if err := n.offerEra(ctx, g.rep, voters, others); err != nil && ctx.Err() == nil {
 				n.log.Info("space cannot go on yet", "shard", shard, "err", err)
 			}
-			n.mail.put(func() { g.offering = false })
+			n.mail.put(func() {
+				if g.standing == offering {
+					move(&g.standing, placed)
+					n.circleNews() // which says whether it is
+				}
+			})
 		})
 	}
 }

@@ -47,7 +47,7 @@ func (n *Node) tellWhole(rep *replica) {
 }
 
 func (g *group) answerWhole(to ident.BoxID) {
-	t := tellWhole{Shard: g.shard, From: g.id, Busy: g.fetching != nil || g.installing, Applied: appliedIndex(g.rep.state)}
+	t := tellWhole{Shard: g.shard, From: g.id, Busy: g.intake != noSnapshot, Applied: appliedIndex(g.rep.state)}
 	if g.rep.failure() == nil {
 		t.WholeTo = g.rep.debt.wholeTo(t.Applied) // Applied was read before: a later entry may add to the debt
 	}

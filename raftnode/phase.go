@@ -1,0 +1,115 @@
+package raftnode
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A replica is in one phase. While it has a group, that has one standing and one intake, each with any of the
+// other. Nothing changes them but move, which holds every step against the tables here.
+
+// phase is where a replica is in its life. One that is healed, or gets another number, ends, and is opened anew.
+type phase string
+
+const (
+	opened    phase = ""          // its files are open; nothing drives it
+	stateless phase = "stateless" // its state is damaged: no group and no applier, until it has another (heal.go)
+	logless   phase = "logless"   // its votes are lost: no group and no applier, until it has a place (anew.go)
+	running   phase = "running"   // it has a group, which takes part
+	stopped   phase = "stopped"   // it has a group, which takes part in nothing; failure says why
+	ending    phase = "ending"    // its group is gone; its applier does the last work
+	ended     phase = "ended"     // the Node does not hold it any more
+)
+
+func (p phase) next() []phase {
+	return map[phase][]phase{
+		opened:    {stateless, logless, running},
+		stateless: {logless, ending, ended},
+		logless:   {ending, ended},
+		running:   {stopped, ending},
+		stopped:   {ending},
+		ending:    {ended},
+	}[p]
+}
+
+// waits reports whether a replica waits to be healed before raft may run.
+func (p phase) waits() bool { return p == stateless || p == logless }
+
+// standing is how a group stands with the rest of its shard.
+type standing string
+
+const (
+	placed   standing = ""         // it belongs there
+	offering standing = "offering" // most voters left the circle: it asks to begin an era (takeover.go)
+	unplaced standing = "unplaced" // the placement does not name it any more (counted.go)
+	gone     standing = "gone"     // and neither does the membership, as another replica said
+	outgoing standing = "outgoing" // the shard goes on without it: it becomes a branch (aside.go)
+)
+
+func (s standing) next() []standing {
+	return map[standing][]standing{
+		placed:   {offering, unplaced, outgoing},
+		offering: {placed, outgoing},
+		unplaced: {placed, offering, gone, outgoing},
+		gone:     {placed, outgoing},
+	}[s]
+}
+
+// intake is how far a snapshot has come to a group (snapshot.go).
+type intake string
+
+const (
+	noSnapshot intake = ""
+	fetching   intake = "fetching"   // it is on its way
+	installing intake = "installing" // it is being put in place; what raft gives to the log waits
+)
+
+func (i intake) next() []intake {
+	return map[intake][]intake{
+		noSnapshot: {fetching, installing},
+		fetching:   {noSnapshot},
+		installing: {noSnapshot},
+	}[i]
+}
+
+// move takes one step. It panics at one that the table does not have.
+func move[S interface {
+	~string
+	next() []S
+}](now *S, to S) {
+	if *now != to && !slices.Contains((*now).next(), to) {
+		panic(fmt.Sprintf("raftnode: no way from %T %q to %q", to, *now, to))
+	}
+	*now = to
+}
+
+// in returns the phase of the replica.
+func (r *replica) in() phase {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.phase
+}
+
+// enter moves the replica to a phase; on the loop, or before the Node holds it.
+func (r *replica) enter(p phase) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	move(&r.phase, p)
+	switch p {
+	case stateless:
+		r.failed = ErrStateDamaged
+	case logless:
+		r.failed = ErrLogLost
+	case ended:
+		r.end()
+	}
+}
+
+// endGroup takes its group from a replica, and sees to it that an applier is there for the last work; on the loop.
+func (n *Node) endGroup(rep *replica) {
+	if rep.in().waits() {
+		n.spawn(rep.run)
+	}
+	delete(n.groups, rep.shard)
+	rep.enter(ending)
+}
