@@ -12,23 +12,13 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/onefile"
 	"redhen/provision/seed"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
 // A box that has left its circle, or is alone in it, can be used anew: it removes what it
 // has of its old life, and is as after its first start. The key goes, too: the old circle
 // knows it as that of a box which left.
-
-// anewFile notes that the box begins anew. It stands until nothing of the old life is left.
-const anewFile = "anew"
-
-// oldLife are the names in the state directory of what a box has from its circle and its
-// keeper. The rest belongs to the computer: the card's settings, of which ofComputer stays,
-// the notes on updates, and the lock.
-var oldLife = []string{
-	keyFile, "raftlog", "raftlog.damaged-*", "chunks", "shards", "journal", "running", "scrub",
-	"members", "tickets", "addresses", "pick", "drill", copiesFile, strangersFile, rentedFile, hereFile, wishFile,
-}
 
 // BeginAnew has a box that left its circle, or is alone in it, forget everything: Run ends
 // with raftnode.ErrAnew, and the next start finds a fresh box. It returns
@@ -37,7 +27,7 @@ func (a *Appliance) BeginAnew() error {
 	if !a.circle.Left() && !a.circle.Alone() {
 		return circle.ErrInCircle
 	}
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, anewFile), []byte("everything of the old circle is removed\n")); err != nil {
+	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), []byte("everything of the old circle is removed\n")); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
 	a.log.Info("box begins anew")
@@ -61,18 +51,18 @@ func (a *Appliance) awaitAnew(ctx context.Context) error {
 // finishAnew removes the old life, if the box is to begin anew; after a power cut, what is
 // left of it. Nothing in the state directory may be open.
 func finishAnew(dir string, log *slog.Logger) error {
-	note := filepath.Join(dir, anewFile)
+	note := filepath.Join(dir, statedir.Anew)
 	if _, err := os.Stat(note); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
-	for _, name := range oldLife {
+	for _, name := range statedir.OfCircle.Tops() {
 		if err := removeAll(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("begin anew: %w", err)
 		}
 	}
-	if err := forgetCard(seed.Path(filepath.Join(dir, seedFile))); err != nil {
+	if err := forgetCard(seed.Path(filepath.Join(dir, statedir.Seed))); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
 	err := onefile.SyncNames(dir) // before the note goes
@@ -92,7 +82,7 @@ func removeAll(pattern string) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range append(found, pattern+".new") {
+	for _, path := range append(found, pattern+statedir.DotNew) {
 		if err := os.RemoveAll(path); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"redhen/provision/onefile"
 	"redhen/provision/seed"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
@@ -53,11 +54,11 @@ func TestTheOldLifeIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.stop(t)
-	data := seed.Path(filepath.Join(dir, seedFile))
+	data := seed.Path(filepath.Join(dir, statedir.Seed))
 	stays := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", Setup: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	was := stays
 	was.Circle, was.House, was.Keeper, was.Reset.Wanted = "Hens", "Mill Lane", "anna", true
-	if err := errors.Join(seed.Save(data, was), onefile.Replace(filepath.Join(dir, anewFile), nil), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+	if err := errors.Join(seed.Save(data, was), onefile.Replace(filepath.Join(dir, statedir.Anew), nil), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time nothing is to be done

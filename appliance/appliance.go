@@ -36,6 +36,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
 	"redhen/provision/seed"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -168,12 +169,12 @@ func (a *Appliance) openState() error {
 }
 
 func (a *Appliance) openStorage() (err error) {
-	a.raftLog, err = openRaftLog(filepath.Join(a.cfg.Dir, "raftlog"), a.log)
+	a.raftLog, err = openRaftLog(filepath.Join(a.cfg.Dir, statedir.Log), a.log)
 	if err != nil {
 		return err
 	}
 	a.chunks, err = chunk.Open(chunk.Config{
-		Dir: filepath.Join(a.cfg.Dir, "chunks"), Logger: a.log, Room: room(a.cfg.Dir), Reserve: status.ReserveBytes,
+		Dir: filepath.Join(a.cfg.Dir, statedir.Chunks), Logger: a.log, Room: room(a.cfg.Dir), Reserve: status.ReserveBytes,
 	})
 	return err
 }
@@ -186,7 +187,7 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	if !errors.Is(err, raftlog.ErrDamaged) {
 		return l, err
 	}
-	aside := fmt.Sprintf("%s.damaged-%d", dir, time.Now().UnixMilli())
+	aside := fmt.Sprintf("%s%s%d", dir, statedir.DotDamaged, time.Now().UnixMilli())
 	log.Error("raft log damaged", "err", err, "kept", aside)
 	if err := os.Rename(dir, aside); err != nil {
 		return nil, fmt.Errorf("set damaged raft log aside: %w", err)
@@ -196,7 +197,7 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 
 // salvaged reads what can be read of the log that was set aside last.
 func (a *Appliance) salvaged() (raftlog.Entries, error) {
-	aside, err := filepath.Glob(filepath.Join(a.cfg.Dir, "raftlog.damaged-*"))
+	aside, err := filepath.Glob(filepath.Join(a.cfg.Dir, statedir.Log+statedir.DotDamaged+"*"))
 	if err != nil || len(aside) == 0 {
 		return nil, err
 	}
@@ -294,7 +295,7 @@ func (a *Appliance) openPeople() (err error) {
 		Public:       a.publicName,
 		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
 		CardProblems: a.cardProblems,
-		File:         filepath.Join(a.cfg.Dir, copiesFile),
+		File:         filepath.Join(a.cfg.Dir, statedir.Copies),
 	})
 	if err != nil {
 		return err
@@ -306,16 +307,10 @@ func (a *Appliance) openPeople() (err error) {
 	return nil
 }
 
-// copiesFile remembers when each house had everything last.
-const copiesFile = "copies"
-
-// seedFile has the settings of the card.
-const seedFile = "seed.toml"
-
 // openStart takes over what the card says.
 func (a *Appliance) openStart() *firstboot.Start {
 	cfg := firstboot.Config{
-		Data: seed.Path(filepath.Join(a.cfg.Dir, seedFile)), Circle: a.circle,
+		Data: seed.Path(filepath.Join(a.cfg.Dir, statedir.Seed)), Circle: a.circle,
 		Self: a.self, News: a.node.News, Found: a.trouble(), Snag: a.snag, Logger: a.log,
 	}
 	if a.cfg.Boot != "" {

@@ -28,6 +28,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
@@ -57,7 +58,7 @@ func (a *Appliance) openPublic() (err error) {
 	p.domain, err = domain.New(domain.Config{
 		Self: a.key.BoxID(), Vault: p.vault, Roster: a.circle.Roster, Leads: a.leadsCircle, Links: a.host.Links,
 		AddrsOf: a.host.AddrsOf, Open: a.host.Open, Knock: ingress.Knock, Relays: a.host.HeldRelays, Logger: a.log,
-		WishFile: filepath.Join(a.cfg.Dir, wishFile),
+		WishFile: filepath.Join(a.cfg.Dir, statedir.Wish),
 	})
 	if err != nil {
 		return err
@@ -236,14 +237,8 @@ func (a *Appliance) afterTheft(ctx context.Context) error {
 	return a.public.vault.Put(ctx, rotatedName, strconv.AppendUint(nil, stolen, 10))
 }
 
-// wishFile keeps a free name that this box has asked for; see domain.Wish.
-const wishFile = "wished-name"
-
-// hereFile says "off" when the keeper wants this box to pass visitors on, and to serve none.
-const hereFile = "visitors"
-
 func servesHere(dir string) bool {
-	b, err := onefile.Read(filepath.Join(dir, hereFile), 16)
+	b, err := onefile.Read(filepath.Join(dir, statedir.Visitors), 16)
 	return err != nil || strings.TrimSpace(string(b)) != "off"
 }
 
@@ -251,7 +246,7 @@ func servesHere(dir string) bool {
 // them on to other houses.
 func (a *Appliance) ServeVisitors(on bool) error {
 	word := map[bool]string{true: "on\n", false: "off\n"}[on]
-	return onefile.Replace(filepath.Join(a.cfg.Dir, hereFile), []byte(word))
+	return onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Visitors), []byte(word))
 }
 
 var _ vault.Node = (*raftnode.Node)(nil)

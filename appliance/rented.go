@@ -10,13 +10,11 @@ import (
 
 	"redhen/provision/onefile"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/statedir"
 )
 
-// rentedFile lists the rented relays that a keeper named at the page, a line for each.
-const rentedFile = "relays"
-
 func keptRelays(dir string, log *slog.Logger) (list []addrbook.Rented) {
-	b, err := onefile.Read(filepath.Join(dir, rentedFile), 4<<10)
+	b, err := onefile.Read(filepath.Join(dir, statedir.Relays), 4<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("list of relays unreadable, taken for empty", "err", err)
 	}
@@ -40,7 +38,7 @@ func (a *Appliance) Rent(relays []addrbook.Rented) error {
 	for _, r := range relays {
 		lines.WriteString(r.String() + "\n")
 	}
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, rentedFile), []byte(lines.String())); err != nil {
+	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Relays), []byte(lines.String())); err != nil {
 		return err
 	}
 	a.useRelays()

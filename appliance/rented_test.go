@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"redhen/provision/statedir"
 )
 
 // A line that is no relay costs that line alone.
@@ -14,7 +16,7 @@ func TestKeptRelays(t *testing.T) {
 		t.Errorf("none were named: %v", got)
 	}
 	relay := "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp@192.0.2.7:4717"
-	if err := os.WriteFile(filepath.Join(dir, rentedFile), []byte("nonsense\n"+relay+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, statedir.Relays), []byte("nonsense\n"+relay+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if got := keptRelays(dir, slog.New(slog.DiscardHandler)); len(got) != 1 || got[0].String() != relay {

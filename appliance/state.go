@@ -13,14 +13,12 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
-
-// keyFile holds the box's key: PKCS #8 in PEM, as openssl reads it.
-const keyFile = "box.key"
 
 // loadKey reads the key of the box, and makes one at the first start.
 func loadKey(dir string) (ident.Key, error) {
-	path := filepath.Join(dir, keyFile)
+	path := filepath.Join(dir, statedir.Key)
 	b, err := onefile.Read(path, 4<<10)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -66,7 +64,7 @@ func lock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state directory: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, statedir.Lock), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("state directory: %w", err)
 	}

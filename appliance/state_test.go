@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"redhen/provision/statedir"
 )
 
 func TestTheKeyStays(t *testing.T) {
@@ -19,7 +21,7 @@ func TestTheKeyStays(t *testing.T) {
 	if first.BoxID() != again.BoxID() {
 		t.Errorf("got %s at the second start, want %s", again.BoxID(), first.BoxID())
 	}
-	fi, err := os.Stat(filepath.Join(dir, keyFile))
+	fi, err := os.Stat(filepath.Join(dir, statedir.Key))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +32,7 @@ func TestTheKeyStays(t *testing.T) {
 
 func TestABrokenKeyIsNotReplaced(t *testing.T) {
 	dir := t.TempDir()
-	path := filepath.Join(dir, keyFile)
+	path := filepath.Join(dir, statedir.Key)
 	if err := os.WriteFile(path, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}

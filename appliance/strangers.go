@@ -8,14 +8,11 @@ import (
 	"strings"
 
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
 
-// strangersFile says "off" when the keeper does not want the help of strangers by
-// which boxes find each other while no house can be called.
-const strangersFile = "strangers"
-
 func strangersAllowed(dir string, log *slog.Logger) bool {
-	b, err := onefile.Read(filepath.Join(dir, strangersFile), 16)
+	b, err := onefile.Read(filepath.Join(dir, statedir.Strangers), 16)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("setting of strangers unreadable, taken for off", "err", err)
 		return false
@@ -26,7 +23,7 @@ func strangersAllowed(dir string, log *slog.Logger) bool {
 // SetStrangers switches the help of strangers on or off, for good.
 func (a *Appliance) SetStrangers(on bool) error {
 	word := map[bool]string{true: "on\n", false: "off\n"}[on]
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, strangersFile), []byte(word)); err != nil {
+	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Strangers), []byte(word)); err != nil {
 		return err
 	}
 	a.host.SetStrangers(on)

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"redhen/provision/statedir"
 )
 
 // Rule: the help of strangers is on until it is switched off, and stays off.
@@ -14,7 +16,7 @@ func TestStrangersAreAllowedUntilSwitchedOff(t *testing.T) {
 		t.Error("off as delivered")
 	}
 	for text, want := range map[string]bool{"off": false, "off\n": false, "on\n": true, "a text that is far too long for it": false} {
-		if err := os.WriteFile(filepath.Join(dir, strangersFile), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, statedir.Strangers), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if got := strangersAllowed(dir, log); got != want {

@@ -25,13 +25,11 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 )
 
-// updateFile remembers in the state directory, over the restart, what was installed.
-const updateFile = "update.json"
-
-// tried is what updateFile says.
+// tried is what statedir.Installed says.
 type tried struct {
 	Release string        `json:"release"`
 	Number  uint64        `json:"number"`
@@ -46,7 +44,7 @@ func (a *Appliance) openUpdates() error {
 	}
 	cfg := *a.cfg.Update
 	cfg.Healthy, cfg.Log, cfg.Installed = a.healthy, a.log, a.rememberUpdate
-	cfg.Dir, cfg.Turn = filepath.Join(a.cfg.Dir, "update"), a.turn
+	cfg.Dir, cfg.Turn = filepath.Join(a.cfg.Dir, statedir.Updates), a.turn
 	cfg.Level = func() uint64 {
 		agreed, _, err := a.circle.Formats()
 		if err != nil {
@@ -178,7 +176,7 @@ func (a *Appliance) rememberUpdate(release string, number uint64) error {
 	if err != nil {
 		return fmt.Errorf("remember update: %w", err)
 	}
-	return onefile.Replace(filepath.Join(a.cfg.Dir, updateFile), b)
+	return onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Installed), b)
 }
 
 // inReach are the boxes in reach.
@@ -193,7 +191,7 @@ func (a *Appliance) inReach() (boxes []ident.BoxID) {
 
 // lastTried returns what was tried last, false when the diary knows already.
 func (a *Appliance) lastTried() (t tried, ok bool) {
-	b, err := onefile.Read(filepath.Join(a.cfg.Dir, updateFile), 64<<10)
+	b, err := onefile.Read(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &t)
 	}
@@ -215,7 +213,7 @@ func (a *Appliance) tellUpdate(ctx context.Context) {
 	}
 	for {
 		if a.sayUpdate(ctx, t) {
-			os.Remove(filepath.Join(a.cfg.Dir, updateFile)) // what stays is said again, which changes nothing
+			os.Remove(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
 			return
 		}
 		select {

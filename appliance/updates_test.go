@@ -26,6 +26,7 @@ import (
 	"redhen/images/program/programtest"
 	"redhen/images/slot"
 	"redhen/provision/pair"
+	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 )
 
@@ -188,7 +189,7 @@ func TestHealthAfterAnUpdate(t *testing.T) {
 		}
 		time.Sleep(20 * time.Millisecond) // a real box
 	}
-	if err := os.WriteFile(filepath.Join(b.cfg.Dir, updateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(b.cfg.Dir, statedir.Installed), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.healthy(t.Context()); !errors.Is(err, errAlone) {

@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -22,7 +23,6 @@ import (
 // all of it.
 
 const (
-	branchSuffix = ".branch"
 	branchEvery  = 2 * time.Second
 	branchWrites = 1024    // that are brought at once
 	branchBytes  = 8 << 20 // of small files in them
@@ -38,13 +38,15 @@ type branch struct {
 }
 
 // branchPath is where the state of a replica stays that was put aside.
-func branchPath(r *replica) string { return strings.TrimSuffix(r.path, ".db") + branchSuffix }
+func branchPath(r *replica) string {
+	return strings.TrimSuffix(r.path, statedir.DotDB) + statedir.DotBranch
+}
 
 // openBranches finds the branches on disk, and those that are kept aside.
 func (n *Node) openBranches() error {
-	shards := filepath.Join(n.cfg.Dir, "shards")
-	aside, err := filepath.Glob(filepath.Join(shards, "*"+branchSuffix+".damaged-*"))
-	files, err2 := filepath.Glob(filepath.Join(shards, "*"+branchSuffix))
+	shards := filepath.Join(n.cfg.Dir, statedir.Shards)
+	aside, err := filepath.Glob(filepath.Join(shards, "*"+statedir.DotBranch+statedir.DotDamaged+"*"))
+	files, err2 := filepath.Glob(filepath.Join(shards, "*"+statedir.DotBranch))
 	if err := errors.Join(err, err2); err != nil {
 		return fmt.Errorf("open branches: %w", err)
 	}
@@ -61,7 +63,7 @@ func (n *Node) openBranches() error {
 
 // openBranch has a branch brought home. One that is damaged is kept aside, as a journal is: what it had may be known to nobody.
 func (n *Node) openBranch(path string) error {
-	shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), branchSuffix) + ".db")
+	shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
 	if !ok || slices.ContainsFunc(n.unmerged(), func(b *branch) bool { return b.path == path }) {
 		return nil
 	}
@@ -85,8 +87,8 @@ func (n *Node) openBranch(path string) error {
 
 // branchDamaged remembers a branch that is kept aside.
 func (n *Node) branchDamaged(path string) {
-	name, _, _ := strings.Cut(filepath.Base(path), branchSuffix)
-	if shard, _, ok := parseStateName(name + ".db"); ok {
+	name, _, _ := strings.Cut(filepath.Base(path), statedir.DotBranch)
+	if shard, _, ok := parseStateName(name + statedir.DotDB); ok {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.damaged = append(n.damaged, DamagedJournal{Space: shard, File: filepath.Base(path), branch: true})

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/garbage"
 	"redhen/raftnode/scrub"
@@ -38,11 +39,11 @@ func (n *Node) openCare() (err error) {
 	c := &n.care
 	c.lost, c.counted = make(chan lostCall), make(chan struct{})
 	c.uploads.held = map[*upload]bool{}
-	if c.clock, err = uptime.Open(filepath.Join(n.cfg.Dir, "running"), n.log); err != nil {
+	if c.clock, err = uptime.Open(filepath.Join(n.cfg.Dir, statedir.Running), n.log); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
 	c.scrub, err = scrub.Open(scrub.Config{
-		Path: filepath.Join(n.cfg.Dir, "scrub"), Chunks: n.cfg.Chunks, Lists: n.checkLists, Mend: n.mendLost,
+		Path: filepath.Join(n.cfg.Dir, statedir.Scrub), Chunks: n.cfg.Chunks, Lists: n.checkLists, Mend: n.mendLost,
 		Logger: n.log, Now: n.now, Every: n.cfg.ScrubEvery,
 	})
 	if err != nil {

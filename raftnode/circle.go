@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
@@ -264,7 +265,7 @@ func (n *Node) usedNumber(shard ident.ShardID) ident.ReplicaID {
 }
 
 func (n *Node) numberPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, "shards", shard.String()+".used")
+	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotUsed)
 }
 
 // forgetLog forgets a shard's log and waits for it: a Storage taken before would

@@ -10,6 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 )
@@ -52,7 +53,7 @@ func (n *Node) watchEnded(ctx context.Context) {
 }
 
 func (n *Node) removeIfDue(ctx context.Context, s directory.Space) error {
-	path, now := filepath.Join(n.cfg.Dir, "shards", s.ID.String()+".ended"), n.care.clock.Now()
+	path, now := filepath.Join(n.cfg.Dir, statedir.Shards, s.ID.String()+statedir.DotEnded), n.care.clock.Now()
 	var note endedNote
 	if b, err := onefile.Read(path, maxEndedNote); err != nil || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
 		return onefile.Replace(path, wire.MustMarshal(endedNote{s.Version, now}))
@@ -127,7 +128,7 @@ func (s *Space) dropJournal() (err error) {
 		err = s.journal.Close()
 	}
 	s.journal, s.recent, s.seen = nil, nil, 0
-	if gone := s.n.cfg.FS.Remove(filepath.Join(s.n.journalDir(), s.id.String()+".db")); !errors.Is(gone, fs.ErrNotExist) {
+	if gone := s.n.cfg.FS.Remove(filepath.Join(s.n.journalDir(), s.id.String()+statedir.DotDB)); !errors.Is(gone, fs.ErrNotExist) {
 		err = errors.Join(err, gone)
 	}
 	return err
@@ -147,7 +148,7 @@ func (n *Node) dropFiles(shard ident.ShardID) error {
 	n.mu.Lock()
 	n.damaged = slices.DeleteFunc(n.damaged, func(d DamagedJournal) bool { return d.Space == shard })
 	n.mu.Unlock()
-	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, "shards", shard.String()+`[.\-]*`))
+	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+`[.\-]*`))
 	for _, f := range files {
 		if f != n.numberPath(shard) {
 			err = errors.Join(err, onefile.Remove(f))

@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
@@ -38,7 +39,7 @@ type eraNote struct {
 const maxEraNote = directory.MaxCommand + 1<<10
 
 func (n *Node) eraPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, "shards", shard.String()+".era")
+	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotEra)
 }
 
 // readEraNote returns the note that stands for a shard, nil when none does.

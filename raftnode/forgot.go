@@ -10,6 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
 
@@ -114,7 +115,7 @@ func (t *tallies) toldBefore(box ident.BoxID, boot uint64) (list []count) {
 // maxCountsFile bounds the file of the other boxes' counts, in bytes.
 const maxCountsFile = 32 << 20
 
-func (n *Node) countsPath() string { return filepath.Join(n.cfg.Dir, "shards", "counts") }
+func (n *Node) countsPath() string { return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Counts) }
 
 // openCounts notes where the logs end, and reads what is remembered of the others. A file that
 // is missing, old or damaged only lets less be noticed.

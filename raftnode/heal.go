@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
@@ -118,7 +119,7 @@ func (r *replica) offerState(atLeast uint64) stateReply {
 
 // setAside keeps a damaged file for whoever wants to look at it.
 func setAside(path string, now time.Time) (aside string, err error) {
-	aside = fmt.Sprintf("%s.damaged-%d", path, now.UnixMilli())
+	aside = fmt.Sprintf("%s%s%d", path, statedir.DotDamaged, now.UnixMilli())
 	return aside, onefile.Rename(path, aside)
 }
 
@@ -160,7 +161,7 @@ func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 // rebuild fetches the state of a replica whose own was damaged. Its log and its
 // votes are whole: it goes on under its number once it has a state again.
 func (n *Node) rebuild(ctx context.Context, rep *replica) {
-	path := rep.path + ".rebuilt"
+	path := rep.path + statedir.DotRebuilt
 	for ctx.Err() == nil {
 		index, err := n.fetchState(ctx, rep, path)
 		if err == nil {

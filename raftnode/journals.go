@@ -10,11 +10,12 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/journal"
 )
 
-func (n *Node) journalDir() string { return filepath.Join(n.cfg.Dir, "journal") }
+func (n *Node) journalDir() string { return filepath.Join(n.cfg.Dir, statedir.Journals) }
 
 // openJournals finds the journals on disk.
 func (n *Node) openJournals() error {
@@ -23,7 +24,7 @@ func (n *Node) openJournals() error {
 		return fmt.Errorf("open journals: %w", err)
 	}
 	for _, name := range names {
-		base, isDB := strings.CutSuffix(name, ".db")
+		base, isDB := strings.CutSuffix(name, statedir.DotDB)
 		id, err := ident.ParseShardID(base)
 		if !isDB || err != nil {
 			continue // not one of ours
@@ -55,7 +56,7 @@ func (n *Node) openJournals() error {
 var ErrJournalDamaged = errors.New("the journal was damaged")
 
 // damagedMark stands between the space and the time in the name of a damaged journal that is kept aside.
-const damagedMark = ".db.damaged-"
+const damagedMark = statedir.DotDB + statedir.DotDamaged
 
 // DamagedJournal is a journal that was damaged, or a branch on its way home, and is kept aside until GiveUpDamaged.
 type DamagedJournal struct {
@@ -125,7 +126,7 @@ func (n *Node) GiveUpDamaged() error {
 
 func (n *Node) removeDamaged(d DamagedJournal) error {
 	if d.branch {
-		return onefile.Remove(filepath.Join(n.cfg.Dir, "shards", d.File))
+		return onefile.Remove(filepath.Join(n.cfg.Dir, statedir.Shards, d.File))
 	}
 	err := n.cfg.FS.Remove(filepath.Join(n.journalDir(), d.File))
 	if err == nil || errors.Is(err, fs.ErrNotExist) {

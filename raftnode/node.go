@@ -24,6 +24,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/exchange"
@@ -202,7 +203,7 @@ func newNode(cfg Config) (*Node, error) {
 
 // openAll opens the replicas and the journals found on disk.
 func (n *Node) openAll() error {
-	dir := filepath.Join(n.cfg.Dir, "shards")
+	dir := filepath.Join(n.cfg.Dir, statedir.Shards)
 	if err := errors.Join(vfs.OS{}.MkdirAll(dir), n.cfg.FS.MkdirAll(n.journalDir())); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
@@ -218,7 +219,7 @@ func (n *Node) openAll() error {
 		return fmt.Errorf("open node: %w", err)
 	}
 	for _, f := range files {
-		if strings.Contains(f.Name(), ".db.snapshot-") {
+		if strings.Contains(f.Name(), statedir.DotDB+statedir.DotSnapshot) {
 			os.Remove(filepath.Join(dir, f.Name()))
 		}
 		if shard, id, ok := parseStateName(f.Name()); ok {

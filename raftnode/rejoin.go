@@ -7,6 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
 
 // ErrDecides says that this box decides for the circle, alone: the others, who went on without it, come home to it.
@@ -105,7 +106,7 @@ func (n *Node) keepRecords(rep *replica) error {
 			return err
 		}
 	}
-	half := n.theirsPath(rep.shard) + ".mine" // a start removes it
+	half := n.theirsPath(rep.shard) + statedir.DotMine // a start removes it
 	if _, err := rep.state.Copy(half); err != nil {
 		return err
 	}

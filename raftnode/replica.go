@@ -19,6 +19,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/raftlog"
@@ -80,11 +81,11 @@ type groupView struct {
 
 // stateName is the file of a replica's state: shard and replica in its name.
 func stateName(shard ident.ShardID, id ident.ReplicaID) string {
-	return fmt.Sprintf("%s-%d.db", shard, id)
+	return fmt.Sprintf("%s-%d%s", shard, id, statedir.DotDB)
 }
 
 func parseStateName(name string) (shard ident.ShardID, id ident.ReplicaID, ok bool) {
-	base, isDB := strings.CutSuffix(name, ".db")
+	base, isDB := strings.CutSuffix(name, statedir.DotDB)
 	s, r, cut := strings.Cut(base, "-")
 	if !isDB || !cut {
 		return 0, 0, false
@@ -126,7 +127,7 @@ func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, er
 }
 
 func (n *Node) statePath(shard ident.ShardID, id ident.ReplicaID) string {
-	return filepath.Join(n.cfg.Dir, "shards", stateName(shard, id))
+	return filepath.Join(n.cfg.Dir, statedir.Shards, stateName(shard, id))
 }
 
 // openState opens the state file; a damaged one is kept aside.
@@ -221,7 +222,7 @@ func (r *replica) notedLost() bool {
 	return err == nil
 }
 
-func (r *replica) lostPath() string { return r.path + ".lost" }
+func (r *replica) lostPath() string { return r.path + statedir.DotLost }
 
 // beginReset notes durably that the log is about to begin after an index, which
 // the state will have first.
@@ -237,7 +238,7 @@ func (r *replica) resetting(index uint64) bool {
 
 func (r *replica) endReset() error { return onefile.Remove(r.resetPath()) }
 
-func (r *replica) resetPath() string { return r.path + ".reset" }
+func (r *replica) resetPath() string { return r.path + statedir.DotReset }
 
 // resetLog makes the log begin after (index, term), durably.
 func (r *replica) resetLog(index, term uint64, conf *pb.ConfState) error {
@@ -529,5 +530,5 @@ func (r *replica) installNow(snap *pb.Snapshot) error {
 
 // receivedPath is where the snapshot of an index lies while it arrives.
 func (r *replica) receivedPath(index uint64) string {
-	return fmt.Sprintf("%s.received-%d", r.path, index)
+	return fmt.Sprintf("%s%s%d", r.path, statedir.DotReceived, index)
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
 
@@ -67,7 +68,7 @@ func (r *replica) makeSnapshot() {
 }
 
 func (r *replica) copyState() (*ownSnapshot, error) {
-	path := fmt.Sprintf("%s.snapshot-%d", r.path, appliedIndex(r.state))
+	path := fmt.Sprintf("%s%s%d", r.path, statedir.DotSnapshot, appliedIndex(r.state))
 	c, err := r.state.Copy(path)
 	if err != nil {
 		return nil, err
@@ -153,7 +154,7 @@ type fetch struct {
 
 // dropReceived removes what came of earlier snapshots, all but the file at keep.
 func (r *replica) dropReceived(keep string) {
-	files, err := filepath.Glob(r.path + ".received-*")
+	files, err := filepath.Glob(r.path + statedir.DotReceived + "*")
 	if err != nil {
 		return
 	}

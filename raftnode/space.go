@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/journal"
@@ -245,7 +246,7 @@ func (s *Space) openJournal() error {
 	if s.journal != nil {
 		return nil
 	}
-	j, err := journal.OpenOn(s.n.cfg.FS, filepath.Join(s.n.journalDir(), s.id.String()+".db"), s.n.log)
+	j, err := journal.OpenOn(s.n.cfg.FS, filepath.Join(s.n.journalDir(), s.id.String()+statedir.DotDB), s.n.log)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
@@ -16,10 +17,8 @@ import (
 
 // States of other boxes are fetched to compare with, and to take their place.
 
-const theirsSuffix = ".theirs"
-
 func (n *Node) theirsPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, "shards", shard.String()+theirsSuffix)
+	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotTheirs)
 }
 
 // fetchTheirs brings the states of those who go on: the circle's, which must count this
@@ -167,7 +166,7 @@ func houseNames(v directory.View) map[ident.BoxID]string {
 
 // dropTheirs removes copies that were fetched and are of no use any more.
 func (n *Node) dropTheirs() error {
-	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, "shards", "*"+theirsSuffix+"*"))
+	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs+"*"))
 	for _, f := range files {
 		err = errors.Join(err, os.Remove(f))
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/transport"
@@ -157,7 +158,7 @@ func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, ter
 	if r.End.compare(stateEnd(rep)) <= 0 {
 		return p, nil
 	}
-	p.state = rep.path + ".rebuilt"
+	p.state = rep.path + statedir.DotRebuilt
 	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.state, r.Ref.Size, r.Ref.Hash)
 }
 
@@ -299,7 +300,7 @@ func (n *Node) leapTerm(rep *replica, q vouchCall) uint64 {
 // copyEnd offers a copy of the state to which all was applied that the log has, committed or not: there is nobody
 // who could have decided otherwise. By the applier.
 func (r *replica) copyEnd() (*ownSnapshot, error) {
-	path := r.path + ".snapshot-end"
+	path := r.path + statedir.DotSnapshot + "end"
 	if _, err := r.state.Copy(path); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
@@ -38,7 +39,7 @@ type way struct {
 
 const maxWay = 1 << 10 // bytes
 
-func (n *Node) wayPath() string { return filepath.Join(n.cfg.Dir, "shards", "way") }
+func (n *Node) wayPath() string { return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Way) }
 
 // GiveWay has this box leave its branch of the circle for the one of others, who have
 // admitted it under a number in the circle's shard. When it returns, Run ends with
@@ -111,7 +112,7 @@ type stateFile struct {
 }
 
 func (n *Node) stateFiles() (list []stateFile, err error) {
-	files, err := os.ReadDir(filepath.Join(n.cfg.Dir, "shards"))
+	files, err := os.ReadDir(filepath.Join(n.cfg.Dir, statedir.Shards))
 	for _, f := range files {
 		if shard, id, ok := parseStateName(f.Name()); ok {
 			list = append(list, stateFile{shard, id})
@@ -176,7 +177,7 @@ func (r *replica) openLast() (err error) {
 	if r.state, err = kv.Open(r.path); err != nil || appliedIndex(r.state) > 0 {
 		return err
 	}
-	aside, err := filepath.Glob(r.path + ".damaged-*")
+	aside, err := filepath.Glob(r.path + statedir.DotDamaged + "*")
 	if err != nil || len(aside) == 0 {
 		return err
 	}

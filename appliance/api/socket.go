@@ -8,10 +8,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+
+	"redhen/provision/statedir"
 )
 
 // SocketName is the socket's name in the state directory.
-const SocketName = "redhen.sock"
+const SocketName = statedir.Socket
 
 // maxSocketPath is what the kernel takes as the address of a socket (unix(7)), less the zero at its end.
 const maxSocketPath = 107

@@ -31,6 +31,7 @@ import (
 	"redhen/appliance"
 	"redhen/provision/ident"
 	"redhen/provision/p2ptest"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
@@ -129,6 +130,9 @@ func (b *Box) Start() {
 		cancel()
 		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrAnew) {
 			b.w.T.Errorf("box %s: %v", b.Name, err)
+		}
+		if strays := statedir.Strays(os.DirFS(b.Dir)); len(strays) > 0 {
+			b.w.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}
 	}
 }

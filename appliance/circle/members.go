@@ -11,17 +11,16 @@ import (
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 )
 
-// membersFile remembers who the members were, for the day on which the directory
+// A file remembers who the members were, for the day on which the directory
 // here cannot be read: the box must then find the others to fetch it again. It
 // decides nothing else; the roster is the only allow-list once it is read.
-const (
-	membersFile = "members"
-	maxMembers  = 64 << 10 // bytes
-)
+
+const maxMembers = 64 << 10 // bytes of it
 
 type remembered struct {
 	Box  ident.BoxID `cbor:"1,keyasint"`
@@ -31,7 +30,7 @@ type remembered struct {
 // Remembered returns the members that the box in a state directory had last, none
 // when it never had any.
 func Remembered(dir string) ([]p2p.Member, error) {
-	b, err := onefile.Read(filepath.Join(dir, membersFile), maxMembers)
+	b, err := onefile.Read(filepath.Join(dir, statedir.Members), maxMembers)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -56,7 +55,7 @@ func (c *Circle) remember(members []p2p.Member) error {
 	for _, m := range members {
 		list = append(list, remembered(m))
 	}
-	return onefile.Replace(filepath.Join(c.cfg.Dir, membersFile), wire.MustMarshal(list))
+	return onefile.Replace(filepath.Join(c.cfg.Dir, statedir.Members), wire.MustMarshal(list))
 }
 
 // FollowMembers keeps the host's members those of the roster, until ctx ends.

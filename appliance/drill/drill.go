@@ -24,6 +24,7 @@ import (
 	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
@@ -219,7 +220,7 @@ func (d *Drills) look(fn func(directory.View, *roster.State) error) error {
 	})
 }
 
-func (d *Drills) reportPath() string { return filepath.Join(d.cfg.Dir, "drill") }
+func (d *Drills) reportPath() string { return filepath.Join(d.cfg.Dir, statedir.Drill) }
 
 // keep keeps a report that a keeper of this circle signed, unless it has a later one.
 func (d *Drills) keep(b []byte) error {

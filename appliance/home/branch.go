@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 )
@@ -96,7 +97,7 @@ func (s signedPick) read(base *roster.State) (p pick, err error) {
 	return p, nil
 }
 
-func (h *Home) pickPath() string { return filepath.Join(h.cfg.Dir, "pick") }
+func (h *Home) pickPath() string { return filepath.Join(h.cfg.Dir, statedir.Pick) }
 
 // picked is what was picked here, or heard, last.
 func (h *Home) picked() *signedPick {

@@ -12,6 +12,7 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
 
@@ -95,7 +96,7 @@ func (u *Updater) Offer() (Offer, bool) {
 	}
 	if o.Since == 0 { // the first to have it
 		o.Since = time.Now().UnixMilli()
-		if err := u.shelf.write(offerName, o); err != nil {
+		if err := u.shelf.write(statedir.Offer, o); err != nil {
 			return Offer{}, false
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"redhen/images/layout"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
 
 // Offer is a release that a box runs well and hands on to its friends.
@@ -27,13 +28,6 @@ type Offer struct {
 // shelf keeps the last update file in a folder, so that friends can have it, and what
 // is decided about updates here. Without a folder it keeps nothing.
 type shelf struct{ dir string }
-
-// Names in the folder.
-const (
-	fileName  = "last.update"
-	offerName = "last.json"
-	notesName = "notes.json"
-)
 
 // notes are what this box remembers about updates.
 type notes struct {
@@ -66,11 +60,11 @@ func (s shelf) begin() *os.File {
 	if s.dir == "" || os.MkdirAll(s.dir, 0o700) != nil {
 		return nil
 	}
-	left, _ := fs.Glob(os.DirFS(s.dir), "new-*") // by a power cut
+	left, _ := fs.Glob(os.DirFS(s.dir), statedir.Arriving+"*") // by a power cut
 	for _, name := range left {
 		os.Remove(s.path(name))
 	}
-	f, err := os.CreateTemp(s.dir, "new-")
+	f, err := os.CreateTemp(s.dir, statedir.Arriving)
 	if err != nil {
 		return nil // an update is more important than what friends get from it
 	}
@@ -81,13 +75,13 @@ func (s shelf) begin() *os.File {
 func (s shelf) keep(f *os.File, fresh layout.About, since int64) error {
 	st, err := f.Stat()
 	if err == nil {
-		err = errors.Join(f.Sync(), f.Close(), os.Rename(f.Name(), s.path(fileName)))
+		err = errors.Join(f.Sync(), f.Close(), os.Rename(f.Name(), s.path(statedir.Release)))
 	}
 	if err != nil {
 		os.Remove(f.Name())
 		return fmt.Errorf("keep update: %w", err)
 	}
-	return s.write(offerName, Offer{fresh.Board, fresh.Release, fresh.Number, st.Size(), since})
+	return s.write(statedir.Offer, Offer{fresh.Board, fresh.Release, fresh.Number, st.Size(), since})
 }
 
 func (s shelf) drop(f *os.File) {
@@ -97,25 +91,25 @@ func (s shelf) drop(f *os.File) {
 
 // offer returns what is kept, false where it is not what runs.
 func (s shelf) offer(running layout.About) (o Offer, ok bool) {
-	if err := s.read(offerName, &o); err != nil || o.Number != running.Number || o.Board != running.Board {
+	if err := s.read(statedir.Offer, &o); err != nil || o.Number != running.Number || o.Board != running.Board {
 		return Offer{}, false
 	}
-	st, err := os.Stat(s.path(fileName))
+	st, err := os.Stat(s.path(statedir.Release))
 	return o, err == nil && st.Size() == o.Size
 }
 
 // open opens the update file.
-func (s shelf) open() (io.ReadCloser, error) { return os.Open(s.path(fileName)) }
+func (s shelf) open() (io.ReadCloser, error) { return os.Open(s.path(statedir.Release)) }
 
 func (s shelf) notes() (n notes) {
-	s.read(notesName, &n) // none, or damaged: nothing is remembered
+	s.read(statedir.UpdateNotes, &n) // none, or damaged: nothing is remembered
 	return n
 }
 
 func (s shelf) note(change func(*notes)) error {
 	n := s.notes()
 	change(&n)
-	return s.write(notesName, n)
+	return s.write(statedir.UpdateNotes, n)
 }
 
 func (s shelf) read(name string, v any) error {

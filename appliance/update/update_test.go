@@ -27,6 +27,7 @@ import (
 	"redhen/images/slot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 )
 
 func key(name string) ed25519.PrivateKey {
@@ -354,7 +355,7 @@ func TestReleasesThatFailedDoNotTakeTurns(t *testing.T) {
 // seconds what became of its update, and a card dies of that.
 func TestAFailureIsWrittenOnce(t *testing.T) {
 	b, now := newBox(t, func(c *Config) { c.Dir = t.TempDir() }), time.Now()
-	file, before := b.shelf.path(notesName), now.Add(-time.Hour).Truncate(time.Second)
+	file, before := b.shelf.path(statedir.UpdateNotes), now.Add(-time.Hour).Truncate(time.Second)
 	_, first := b.NoteFailed(11, now)
 	if err := errors.Join(first, os.Chtimes(file, before, before)); err != nil {
 		t.Fatal(err)

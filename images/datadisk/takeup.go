@@ -11,14 +11,15 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/onefile"
 	"redhen/provision/seed"
+	"redhen/provision/statedir"
 )
 
 // What is known here of a state directory.
 const (
-	boxKey   = "box.key"
-	settings = "seed.toml"
-	replicas = "shards/*.db" // a box has some once it is in a circle
-	logs     = "raftlog/*"   // written at every change
+	boxKey   = statedir.Key
+	settings = statedir.Seed
+	replicas = statedir.Shards + "/*" + statedir.DotDB // a box has some once it is in a circle
+	logs     = statedir.Log + "/*"                     // written at every change
 )
 
 // takenUp ends the name of a file beside a state directory that a new card went on with.

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"redhen/provision/statedir"
 )
 
 // ErrTooLarge says that a file is over the limit given to Read.
@@ -30,7 +32,7 @@ func Read(path string, limit int64) ([]byte, error) {
 // Replace writes the file, readable by its owner only. The content is on disk when
 // it returns nil; one caller at a time for each path.
 func Replace(path string, content []byte) error {
-	tmp := path + ".new"
+	tmp := path + statedir.DotNew
 	if err := write(tmp, content); err != nil {
 		os.Remove(tmp)
 		return fmt.Errorf("write %s: %w", path, err)

@@ -12,6 +12,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
 
@@ -87,7 +88,7 @@ func openBook(dir string) (*book, error) {
 	if dir == "" {
 		return b, nil
 	}
-	b.path = filepath.Join(dir, "tickets")
+	b.path = filepath.Join(dir, statedir.Tickets)
 	raw, err := onefile.Read(b.path, maxTicketFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 )
 
@@ -122,7 +123,7 @@ func (s *Store) Close() error {
 	return errors.Join(s.leases.close(), s.condemned.close())
 }
 
-func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, "damaged") }
+func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.BadChunks) }
 
 // Put stores a chunk of 1 to Size bytes and returns its name; on return it is on
 // disk. It does not keep b. A chunk that is already here is read and compared,
@@ -223,7 +224,7 @@ func (s *Store) book(n int64) (done func(), err error) {
 // writeTemp writes and syncs a temporary file in the folder that its name will be
 // in, so that one sync makes the name durable. After an error there is no file.
 func (s *Store) writeTemp(f *folder, b []byte) (name string, err error) {
-	name = path.Join(f.path, strconv.FormatUint(s.temps.Add(1), 10)+tempSuffix)
+	name = path.Join(f.path, strconv.FormatUint(s.temps.Add(1), 10)+statedir.DotNew)
 	file, err := s.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return "", err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 )
 
@@ -39,7 +40,7 @@ type condemned struct {
 // openCondemned reads the list. One that is damaged anywhere is forgotten as a
 // whole, since what is gone from it may be a rescue; garbage then waits anew.
 func openCondemned(cfg Config) (*condemned, error) {
-	c := &condemned{fs: cfg.FS, name: path.Join(cfg.Dir, "condemned"), since: map[Hash]int64{}, watches: map[*Watch]bool{}}
+	c := &condemned{fs: cfg.FS, name: path.Join(cfg.Dir, statedir.Condemned), since: map[Hash]int64{}, watches: map[*Watch]bool{}}
 	b, err := readFile(c.fs, c.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
@@ -219,7 +220,7 @@ func (c *condemned) rewrite() error {
 
 // replaceFile writes a file anew and leaves it open.
 func replaceFile(fsys vfs.FS, name string, b []byte) (vfs.File, error) {
-	temp := name + ".new"
+	temp := name + statedir.DotNew
 	f, err := fsys.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return nil, err

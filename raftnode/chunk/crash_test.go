@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs/vfstest"
 )
 
@@ -121,7 +122,7 @@ func (p *promises) check(t *testing.T, d *vfstest.Disk, s *Store) {
 	}
 	for i := range 256 {
 		names, _ := d.ReadDir(path.Join("chunks", fmt.Sprintf("%02x", i)))
-		if slices.ContainsFunc(names, func(s string) bool { return strings.HasSuffix(s, tempSuffix) }) {
+		if slices.ContainsFunc(names, func(s string) bool { return strings.HasSuffix(s, statedir.DotNew) }) {
 			t.Errorf("left behind: %v", names)
 		}
 	}

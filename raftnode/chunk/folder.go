@@ -9,11 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 )
-
-// tempSuffix ends the names of files that are being written.
-const tempSuffix = ".new"
 
 // folder is one of the 256 directories that chunks lie in.
 type folder struct {
@@ -43,7 +41,7 @@ func (f *folder) clearTemps(fsys vfs.FS) error {
 		return nil
 	}
 	for _, name := range names {
-		if !strings.HasSuffix(name, tempSuffix) {
+		if !strings.HasSuffix(name, statedir.DotNew) {
 			continue
 		}
 		if err := fsys.Remove(path.Join(f.path, name)); err != nil {

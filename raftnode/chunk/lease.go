@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 )
 
@@ -106,7 +107,7 @@ type leases struct {
 }
 
 func openLeases(cfg Config) (leases, error) {
-	l := leases{fs: cfg.FS, name: path.Join(cfg.Dir, "leases"), ends: map[Hash]int64{}, to: map[Hash]Holders{}}
+	l := leases{fs: cfg.FS, name: path.Join(cfg.Dir, statedir.Leases), ends: map[Hash]int64{}, to: map[Hash]Holders{}}
 	b, err := readFile(l.fs, l.name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return leases{}, err

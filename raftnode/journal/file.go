@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/vfs"
 )
@@ -123,7 +124,7 @@ func (f *file) prepare(writes func(func([]byte) error) error) error {
 // renew replaces the file by a new one. Until that is complete the old one stands;
 // where the disk fails otherwise than by being full, the journal stops.
 func (f *file) renew(writes func(func([]byte) error) error) error {
-	n := &file{fs: f.fs, path: f.path + ".new", end: block}
+	n := &file{fs: f.fs, path: f.path + statedir.DotNew, end: block}
 	err := n.fill(writes)
 	if err == nil {
 		err = f.fs.Rename(n.path, f.path)

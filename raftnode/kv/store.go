@@ -13,6 +13,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
 
 var (
@@ -97,7 +98,7 @@ func create(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	fresh := path + ".new"
+	fresh := path + statedir.DotNew
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}

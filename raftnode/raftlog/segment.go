@@ -11,11 +11,12 @@ import (
 	"strings"
 	"syscall"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 )
 
 const (
-	suffix    = ".seg"
+	suffix    = statedir.DotSegment
 	maxSpares = 3 // more are removed
 )
 

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/raftlog"
@@ -77,7 +78,7 @@ func (b *Box) Start() error {
 	if err != nil {
 		return err
 	}
-	chunks, err := chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, "chunks"), Now: b.now, Logger: logger, Room: b.room})
+	chunks, err := chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Chunks), Now: b.now, Logger: logger, Room: b.room})
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (b *Box) fs() vfs.FS {
 
 // openLog opens the raft log; one that is damaged is set aside, as a box does.
 func (b *Box) openLog(logger *slog.Logger) (*raftlog.Log, error) {
-	cfg := raftlog.Config{FS: b.fs(), Dir: filepath.Join(b.dir, "raftlog"), SegmentBytes: 256 << 10, Logger: logger}
+	cfg := raftlog.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Log), SegmentBytes: 256 << 10, Logger: logger}
 	log, err := raftlog.Open(cfg)
 	if !errors.Is(err, raftlog.ErrDamaged) || b.c.cfg.OnDisk {
 		return log, err
@@ -144,14 +145,14 @@ func (b *Box) openLog(logger *slog.Logger) (*raftlog.Log, error) {
 }
 
 // aside is where a damaged raft log is kept.
-func (b *Box) aside() string { return filepath.Join(b.dir, "raftlog.damaged") }
+func (b *Box) aside() string { return filepath.Join(b.dir, statedir.Log+statedir.DotDamaged+"0") }
 
 func (b *Box) salvaged() (raftlog.Entries, error) {
 	return raftlog.Salvage(raftlog.Config{FS: b.fs(), Dir: b.aside(), Logger: slog.New(slog.DiscardHandler)})
 }
 
 // LoseLog takes the raft log away from a box that is down.
-func (b *Box) LoseLog() error { return b.Disk.emptied(filepath.Join(b.dir, "raftlog")) }
+func (b *Box) LoseLog() error { return b.Disk.emptied(filepath.Join(b.dir, statedir.Log)) }
 
 func (b *Box) runLog(log *raftlog.Log) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/vfs"
 	"redhen/raftnode/vfs/vfstest"
 )
@@ -104,7 +105,7 @@ func (d *Disk) moveAll(from, to string) error {
 
 // FlipInLog turns one bit of the raft log wherever a text stands in it, and reports how often.
 func (b *Box) FlipInLog(text string) (n int, err error) {
-	dir := filepath.Join(b.dir, "raftlog")
+	dir := filepath.Join(b.dir, statedir.Log)
 	names, err := b.Disk.ReadDir(dir)
 	for _, name := range names {
 		f, err := b.Disk.OpenFile(filepath.Join(dir, name), os.O_RDWR)
@@ -130,7 +131,7 @@ func (b *Box) FlipInLog(text string) (n int, err error) {
 
 // ChunkFiles returns the names of the chunks on the box's disk.
 func (b *Box) ChunkFiles() (files []string) {
-	dir := filepath.Join(b.dir, "chunks")
+	dir := filepath.Join(b.dir, statedir.Chunks)
 	folders, err := b.Disk.ReadDir(dir)
 	for _, folder := range folders {
 		if len(folder) != 2 {

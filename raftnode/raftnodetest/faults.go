@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/catalog"
 )
@@ -224,7 +225,7 @@ func (s *script) wait(ctx context.Context, l line) error {
 		"leads": func() (bool, error) { return s.c.Leads(ctx, space, l.arg(2)) },
 		// BOX: no branch waits there to come home
 		"branches": func() (bool, error) {
-			left, err := filepath.Glob(filepath.Join(s.c.Box(l.arg(1)).dir, "shards", "*.branch"))
+			left, err := filepath.Glob(filepath.Join(s.c.Box(l.arg(1)).dir, statedir.Shards, "*"+statedir.DotBranch))
 			return len(left) == 0, err
 		},
 		// SPACE BOX…: one of them leads it, and all of them know; the others may think what they like

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -17,6 +18,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/transport"
@@ -69,6 +71,9 @@ func New(t testing.TB, cfg Config) *Circle {
 func (c *Circle) Close() {
 	for _, b := range c.All() {
 		b.Crash()
+		if strays := statedir.Strays(os.DirFS(b.dir)); len(strays) > 0 {
+			c.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
+		}
 	}
 	c.Mesh.Close()
 }

@@ -17,6 +17,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
 
@@ -126,7 +127,7 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open address book: %w", err)
 	}
-	b.path = filepath.Join(dir, "addresses")
+	b.path = filepath.Join(dir, statedir.Addresses)
 	raw, err := onefile.Read(b.path, MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil

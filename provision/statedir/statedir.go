@@ -1,0 +1,85 @@
+// Package statedir names every file below a box's state directory.
+//
+// Code takes its names from here, and [Kinds] lists what they add up to. What becomes of a
+// box when a file of some kind is damaged stands in raftnode/DESIGN.md.
+package statedir
+
+// Names in the state directory itself. [Kinds] says what each is.
+const (
+	Key       = "box.key"
+	Members   = "members"
+	Addresses = "addresses"
+	Tickets   = "tickets"
+	Copies    = "copies"
+	Pick      = "pick"
+	Drill     = "drill"
+	Relays    = "relays"
+	Strangers = "strangers"
+	Visitors  = "visitors"
+	Wish      = "wished-name"
+	Running   = "running"
+	Scrub     = "scrub"
+	Seed      = "seed.toml"
+	Installed = "update.json"
+	Anew      = "anew"
+	Lock      = "lock"
+	Socket    = "redhen.sock"
+)
+
+// Folders in the state directory.
+const (
+	Log      = "raftlog"
+	Shards   = "shards"
+	Journals = "journal"
+	Chunks   = "chunks"
+	Updates  = "update"
+)
+
+// Names in Shards.
+const (
+	Counts = "counts"
+	Way    = "way"
+)
+
+// Names in Chunks, beside a folder for each first byte of a hash.
+const (
+	Leases    = "leases"
+	Condemned = "condemned"
+	BadChunks = "damaged"
+)
+
+// Names in Updates.
+const (
+	Release     = "last.update"
+	Offer       = "last.json"
+	UpdateNotes = "notes.json"
+	Arriving    = "new-" // a number follows
+)
+
+// Endings, by what they follow. Behind those with a dash stands a number.
+const (
+	// any name
+	DotNew     = ".new"
+	DotDamaged = ".damaged-"
+
+	// a number, in Log
+	DotSegment = ".seg"
+
+	// a shard and a replica's number, in Shards; DotDB also a shard, in Journals
+	DotDB     = ".db"
+	DotBranch = ".branch"
+
+	// a shard, in Shards
+	DotUsed   = ".used"
+	DotEra    = ".era"
+	DotEnded  = ".ended"
+	DotTheirs = ".theirs"
+	DotMine   = ".mine" // behind DotTheirs
+
+	// the name of a state
+	DotLost     = ".lost"
+	DotReset    = ".reset"
+	DotRebuilt  = ".rebuilt"
+	DotSnapshot = ".snapshot-"
+	DotReceived = ".received-"
+)
