@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
@@ -128,10 +127,7 @@ func (s *Space) dropJournal() (err error) {
 		err = s.journal.Close()
 	}
 	s.journal, s.recent, s.seen = nil, nil, 0
-	if gone := s.n.cfg.FS.Remove(filepath.Join(s.n.journalDir(), s.id.String()+statedir.DotDB)); !errors.Is(gone, fs.ErrNotExist) {
-		err = errors.Join(err, gone)
-	}
-	return err
+	return errors.Join(err, s.n.journalPaths(s.id).Remove(s.n.cfg.FS))
 }
 
 // dropFiles removes the notes of a shard and all that was kept aside of it. The note of its used numbers stays: after

@@ -17,38 +17,97 @@ import (
 
 func (n *Node) journalDir() string { return filepath.Join(n.cfg.Dir, statedir.Journals) }
 
+// copyDir is where the second copies lie: beside the states. So they outlive the directory of the first, and every
+// release removes them when the box begins anew.
+func (n *Node) copyDir() string { return filepath.Join(n.cfg.Dir, statedir.Shards) }
+
+func (n *Node) journalPaths(id ident.ShardID) journal.Paths {
+	return journal.Paths{filepath.Join(n.journalDir(), id.String()+statedir.DotDB), filepath.Join(n.copyDir(), id.String()+statedir.DotJournal)}
+}
+
+// asidePaths returns where the copies of a damaged journal are kept.
+func (n *Node) asidePaths(name string) journal.Paths {
+	first := filepath.Join(n.journalDir(), name)
+	return journal.Paths{first, first + statedir.DotOther}
+}
+
 // openJournals finds the journals on disk.
 func (n *Node) openJournals() error {
+	ids, err := n.journalsThere()
+	if err != nil {
+		return fmt.Errorf("open journals: %w", err)
+	}
+	for _, id := range ids {
+		if err := n.Space(id).takeUpJournal(); err != nil {
+			return fmt.Errorf("journal of space %s: %w", id, err)
+		}
+	}
 	names, err := n.cfg.FS.ReadDir(n.journalDir())
 	if err != nil {
 		return fmt.Errorf("open journals: %w", err)
 	}
-	for _, name := range names {
-		base, isDB := strings.CutSuffix(name, statedir.DotDB)
-		id, err := ident.ParseShardID(base)
-		if !isDB || err != nil {
-			continue // not one of ours
-		}
-		s := n.Space(id)
-		err = s.openJournal()
-		if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
-			n.log.Error("journal damaged", "space", id, "err", err)
-			aside := fmt.Sprintf("%s%s%d", base, damagedMark, n.now().UnixMilli())
-			if err = n.cfg.FS.Rename(filepath.Join(n.journalDir(), name), filepath.Join(n.journalDir(), aside)); err == nil {
-				names = append(names, aside)
-				continue
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("journal of space %s: %w", id, err)
-		}
-		for _, w := range s.journal.Pending() {
-			w.Floor = 0 // it was true where the write was accepted: perhaps on a branch
-			s.pending = append(s.pending, newPending(w, true))
-		}
-	}
 	n.readDamaged(names)
 	return nil
+}
+
+// journalsThere returns the spaces of whose journals there is a copy.
+func (n *Node) journalsThere() (ids []ident.ShardID, _ error) {
+	for dir, suffix := range map[string]string{n.journalDir(): statedir.DotDB, n.copyDir(): statedir.DotJournal} {
+		names, err := n.cfg.FS.ReadDir(dir)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for _, name := range names {
+			base, ours := strings.CutSuffix(name, suffix)
+			if id, err := ident.ParseShardID(base); ours && err == nil {
+				ids = append(ids, id)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// takeUpJournal has the writes of earlier runs wait again.
+func (s *Space) takeUpJournal() error {
+	err := s.openJournal()
+	if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
+		s.n.log.Error("journal damaged", "space", s.id, "err", err)
+		return s.n.putJournalAside(s.id)
+	}
+	if err != nil {
+		return err
+	}
+	for _, w := range s.journal.Pending() {
+		w.Floor = 0 // it was true where the write was accepted: perhaps on a branch
+		s.pending = append(s.pending, newPending(w, true))
+	}
+	return nil
+}
+
+// putJournalAside gives a damaged journal a name that none has, whatever the clock shows.
+func (n *Node) putJournalAside(id ident.ShardID) error {
+	taken, err := n.cfg.FS.ReadDir(n.journalDir())
+	if err != nil {
+		return err
+	}
+	var name string
+	for at := n.now().UnixMilli(); name == "" || slices.Contains(taken, name) || slices.Contains(taken, name+statedir.DotOther); at++ {
+		name = fmt.Sprintf("%s%s%d", id, damagedMark, at)
+	}
+	for i, from := range n.journalPaths(id) {
+		if err := n.cfg.FS.Rename(from, n.asidePaths(name)[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return errors.Join(n.cfg.FS.SyncDir(n.journalDir()), n.cfg.FS.SyncDir(n.copyDir()))
+}
+
+// recopied reports whether one copy of the journal was damaged, and was made again from the other.
+func (s *Space) recopied() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.journal != nil && s.journal.Mended()
 }
 
 // ErrJournalDamaged says that a journal was damaged: what only this box had of the
@@ -61,8 +120,9 @@ const damagedMark = statedir.DotDB + statedir.DotDamaged
 // DamagedJournal is a journal that was damaged, or a branch on its way home, and is kept aside until GiveUpDamaged.
 type DamagedJournal struct {
 	Space ident.ShardID
-	File  string // its name
-	Read  int    // writes that could be read; they are offered like all others
+	File  string   // its name
+	Read  int      // writes that could be read; they are offered like all others
+	Lost  []string // see journal.Remains
 
 	branch bool
 }
@@ -70,17 +130,20 @@ type DamagedJournal struct {
 // readDamaged finds the damaged journals among the files, and takes up what can be read of them: while one is
 // there, it is the record of these writes, as the log is of those in openTails.
 func (n *Node) readDamaged(names []string) {
-	for _, name := range names {
+	for i, name := range names {
+		names[i] = strings.TrimSuffix(name, statedir.DotOther)
+	}
+	for _, name := range slices.Compact(names) {
 		base, _, isDamaged := strings.Cut(name, damagedMark)
 		id, err := ident.ParseShardID(base)
 		if !isDamaged || err != nil {
 			continue
 		}
-		ws, err := journal.Salvage(n.cfg.FS, filepath.Join(n.journalDir(), name))
+		left, err := journal.Salvage(n.cfg.FS, n.asidePaths(name))
 		if err != nil { // the box must run all the same
 			n.log.Error("damaged journal", "space", id, "err", err)
 		}
-		s := n.Space(id)
+		s, ws := n.Space(id), left.Writes
 		known := s.waiting()
 		for _, w := range ws {
 			known[w.ID] = true
@@ -93,10 +156,10 @@ func (n *Node) readDamaged(names []string) {
 			w.After = slices.DeleteFunc(w.After, func(on catalog.WriteID) bool { return !known[on] })
 			w.Floor = 0
 			p := newPending(w, false)
-			p.lagging = true
+			p.lagging, p.promised = true, w.Promised || w.Level == 0 // as from a whole journal
 			s.pending = append(s.pending, p)
 		}
-		n.damaged = append(n.damaged, DamagedJournal{Space: id, File: name, Read: len(ws)})
+		n.damaged = append(n.damaged, DamagedJournal{Space: id, File: name, Read: len(ws), Lost: left.Lost})
 	}
 }
 
@@ -118,7 +181,7 @@ func (n *Node) GiveUpDamaged() error {
 			return fmt.Errorf("give up damaged journal: %w", err)
 		}
 		n.mu.Lock()
-		n.damaged = slices.DeleteFunc(n.damaged, func(other DamagedJournal) bool { return other == d })
+		n.damaged = slices.DeleteFunc(n.damaged, func(other DamagedJournal) bool { return other.File == d.File })
 		n.mu.Unlock()
 	}
 	return nil
@@ -128,9 +191,5 @@ func (n *Node) removeDamaged(d DamagedJournal) error {
 	if d.branch {
 		return onefile.Remove(filepath.Join(n.cfg.Dir, statedir.Shards, d.File))
 	}
-	err := n.cfg.FS.Remove(filepath.Join(n.journalDir(), d.File))
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = n.cfg.FS.SyncDir(n.journalDir())
-	}
-	return err
+	return n.asidePaths(d.File).Remove(n.cfg.FS)
 }

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/kv"
 )
 
-// damagedJournal has a box accept three writes apart, of which its disk then damages the second.
+// damagedJournal has a box accept three writes apart, of which its disk then damages the second in both copies.
 func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 	t.Helper()
 	n.following(space, boxNamed(t, "other").BoxID())
@@ -30,13 +30,14 @@ func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 	if err := n.end(); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(n.dir, "journal", space.String()+".db")
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, bytes.ReplaceAll(b, []byte("second"), []byte("rotten")), 0o600); err != nil {
-		t.Fatal(err)
+	for _, path := range n.journalPaths(space) {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, bytes.Replace(b, []byte("second"), []byte("rotten"), 1), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	n.start()
 }
@@ -79,7 +80,7 @@ func TestADamagedJournalIsReadAndGivenUp(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		damagedJournal(t, n, 7)
 		want := []string{"first", "third"}
-		if aside := n.Damaged(); len(aside) != 1 || aside[0].Read != len(want) {
+		if aside := n.Damaged(); len(aside) != 1 || aside[0].Read != len(want) || !slices.Equal(aside[0].Lost, []string{"second"}) {
 			t.Errorf("kept aside: %+v, want one of which %d writes were read", aside, len(want))
 		}
 		if got := n.names(7); !slices.Equal(got, want) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/journal"
@@ -246,7 +244,7 @@ func (s *Space) openJournal() error {
 	if s.journal != nil {
 		return nil
 	}
-	j, err := journal.OpenOn(s.n.cfg.FS, filepath.Join(s.n.journalDir(), s.id.String()+statedir.DotDB), s.n.log)
+	j, err := journal.Open(s.n.cfg.FS, s.n.journalPaths(s.id), s.n.log)
 	if err != nil {
 		return err
 	}

@@ -62,6 +62,9 @@ type ShardStatus struct {
 
 	Salvaged int    `cbor:"18,keyasint,omitempty"` // of Renumbered: nobody else had what the log said, and a part of it may be lost
 	Damaged  string `cbor:"19,keyasint,omitempty"` // a journal that was damaged, and is kept under this name
+
+	// Known at the box itself alone.
+	Recopied bool `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
 }
 
 // MemberStatus is one replica of a shard. What it has is known at the leader only.
@@ -133,7 +136,7 @@ func (n *Node) addSpaces(shards map[ident.ShardID]ShardStatus) {
 	for id, s := range spaces {
 		pending, journaled := s.counts()
 		if sh, ok := shards[id]; ok || pending > 0 {
-			sh.Shard, sh.Pending, sh.Journaled = id, pending, journaled
+			sh.Shard, sh.Pending, sh.Journaled, sh.Recopied = id, pending, journaled, s.recopied()
 			shards[id] = sh
 		}
 	}

@@ -59,6 +59,7 @@ func Kinds() []Kind {
 		{Name: "mine", Pattern: shard + DotTheirs + DotMine, What: "a branch that is being written", Passing: true},
 
 		{Name: "journal", Pattern: Journals + "/*" + DotDB, What: "the writes to a space that are not decided yet"},
+		{Name: "journal copy", Pattern: shard + DotJournal, What: "the same bytes as a journal"},
 		{Name: "journal aside", Pattern: Journals + "/*" + DotDB + aside, What: "a journal that was found damaged"},
 
 		{Name: "chunk", Pattern: hashes + "/*", What: "bytes of files, named by their hash"},

@@ -76,6 +76,10 @@ const (
 	DotTheirs = ".theirs"
 	DotMine   = ".mine" // behind DotTheirs
 
+	// the second copy of a journal: a shard, in Shards; kept aside, the name of the first
+	DotJournal = ".journal"
+	DotOther   = ".other"
+
 	// the name of a state
 	DotLost     = ".lost"
 	DotReset    = ".reset"

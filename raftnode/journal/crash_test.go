@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/provision/wire"
+	"redhen/raftnode/vfs"
 	"redhen/raftnode/vfs/vfstest"
 )
 
@@ -68,6 +70,9 @@ func (b *book) work(j *Journal, rng *rand.Rand, n int) error {
 // check compares a reopened journal with the book, and takes over what it has.
 func (b *book) check(t *testing.T, j *Journal) {
 	t.Helper()
+	if j.Mended() {
+		t.Error("an honest disk is said to be damaged")
+	}
 	got := pending(t, j)
 	var confirmed []uint64
 	for _, n := range got {
@@ -101,8 +106,8 @@ func crash(t *testing.T, seed uint64, rounds int) {
 	must(t, d.MkdirAll("journal"))
 	d.Garbage(seed%2 == 0)
 	for round := range rounds {
-		d.CutAt(1 + rng.IntN(40))
-		j, err := OpenOn(d, testPath, quiet())
+		d.CutAt(1 + rng.IntN(120))
+		j, err := Open(d, both(testPath), quiet())
 		if err == nil {
 			b.check(t, j)
 			err = b.work(j, rng, 20)
@@ -111,7 +116,7 @@ func crash(t *testing.T, seed uint64, rounds int) {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		d.Restart()
-		if j, err = OpenOn(d, testPath, quiet()); err != nil {
+		if j, err = Open(d, both(testPath), quiet()); err != nil {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		b.check(t, j)
@@ -143,7 +148,7 @@ func TestConfirmedWritesSurvivePowerCuts(t *testing.T) {
 func TestPowerCutsWhileTheFileIsWrittenAnew(t *testing.T) {
 	for cut := 1; cut < 30; cut++ {
 		d := vfstest.New(uint64(cut))
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		must(t, err)
 		var want []uint64
 		for n := range uint64(300) {
@@ -173,13 +178,13 @@ func TestTheCrashTestCanFail(t *testing.T) {
 	lost := 0
 	for seed := range uint64(20) {
 		d := vfstest.New(seed)
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		must(t, err)
 		must(t, j.Append(write(1)))
 		d.LyingSync(true)
 		must(t, j.Append(write(2)))
 		d.Restart()
-		if j, err = OpenOn(d, testPath, quiet()); err != nil || j.Len() != 2 {
+		if j, err = Open(d, both(testPath), quiet()); err != nil || j.Len() != 2 {
 			lost++
 		}
 	}
@@ -195,10 +200,12 @@ func TestWhatLiesBehindATornEndNeverComesBack(t *testing.T) {
 	j := openTest(t, d, testPath)
 	must(t, j.Append(write(1)))
 	hole := j.file.end
-	must(t, j.Append(write(2)))
-	j.file.synced-- // as if the power went before the sync of both
-	must(t, j.Append(write(3)))
-	must(t, d.Alter(testPath, func(b []byte) { clear(b[hole : hole+block]) }))
+	for _, w := range writes(2, 3) { // the power goes before the sync of both
+		must(t, j.file.append([]record{{kindWrite, wire.MustMarshal(w)}}))
+	}
+	for _, path := range both(testPath) {
+		must(t, d.Alter(path, func(b []byte) { clear(b[hole : hole+block]) }))
+	}
 
 	j = openTest(t, d, testPath)
 	wantPending(t, j, 1)
@@ -209,7 +216,7 @@ func TestWhatLiesBehindATornEndNeverComesBack(t *testing.T) {
 func TestEveryOperationMayFail(t *testing.T) {
 	for n := 1; n < 50; n++ {
 		d, b := vfstest.New(uint64(n)), newBook()
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		must(t, err)
 		d.FailAt(n, syscall.EIO)
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
@@ -236,7 +243,7 @@ func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
 	}
 	for room := int64(0); room < 40*vfstest.Sector; room += step {
 		d, b := vfstest.New(uint64(room)), newBook()
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		must(t, err)
 		rng := rand.New(rand.NewPCG(uint64(room), 3))
 		must(t, b.work(j, rng, 3))
@@ -266,8 +273,7 @@ func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
 	}
 }
 
-// A bit that flips in what was confirmed is damage, unless it is in the last
-// batch, which cannot be told from a torn end, or in padding.
+// A bit that flips in what was confirmed, in both copies, is damage or costs nothing.
 func TestRotIsDamage(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTest(t, d, testPath)
@@ -277,11 +283,13 @@ func TestRotIsDamage(t *testing.T) {
 	end := j.file.end
 	must(t, j.Close())
 	damaged := 0
-	for at := int64(0); at < end; at += 7 {
+	for at := int64(0); at < end; at += 19 {
 		d := d.Clone(uint64(at))
-		must(t, d.Flip(testPath, at, uint(at)))
+		for _, path := range both(testPath) {
+			must(t, d.Flip(path, at, uint(at)))
+		}
 		before := content(t, d)
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		switch {
 		case errors.Is(err, ErrDamaged):
 			damaged++
@@ -290,7 +298,7 @@ func TestRotIsDamage(t *testing.T) {
 			}
 		case err != nil:
 			t.Errorf("byte %d: %v", at, err)
-		case j.Len() < 6 || j.Len() < 8 && at < end-block:
+		case j.Len() < 8:
 			t.Errorf("byte %d: %d writes, and no word of it", at, j.Len())
 		}
 	}
@@ -300,7 +308,7 @@ func TestRotIsDamage(t *testing.T) {
 	for name, b := range map[string][]byte{"empty": {}, "nonsense": []byte(strings.Repeat("x", 5000))} {
 		path := filepath.Join(t.TempDir(), "space.db")
 		must(t, os.WriteFile(path, b, 0o600))
-		if _, err := Open(path, quiet()); !errors.Is(err, ErrDamaged) {
+		if _, err := Open(vfs.OS{}, both(path), quiet()); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s file: %v", name, err)
 		}
 	}
@@ -343,7 +351,7 @@ func TestKillNine(t *testing.T) {
 			}
 		}
 		cmd.Wait()
-		j, err := Open(path, quiet())
+		j, err := Open(vfs.OS{}, both(path), quiet())
 		must(t, err)
 		got := pending(t, j)
 		if uint64(len(got)) < last || got[last-1] != last {
@@ -355,7 +363,7 @@ func TestKillNine(t *testing.T) {
 
 // appendForEver appends one write after the other and prints those confirmed.
 func appendForEver(path string) {
-	j, err := Open(path, quiet())
+	j, err := Open(vfs.OS{}, both(path), quiet())
 	if err != nil {
 		panic(err)
 	}

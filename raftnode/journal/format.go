@@ -3,10 +3,8 @@ package journal
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
@@ -24,6 +22,9 @@ import (
 // synced, and a torn end otherwise. A block that was synced is never written again: a power cut
 // may leave nonsense in one that is being written. What lies behind a torn end could one day look like a
 // good batch; therefore the next write goes to a new file, of another generation.
+//
+// So that the last writes have a later batch, too, a seal follows their sync: a batch without records, for which
+// nobody waits. In the place of its zeros stand receipts, framed like a batch; a release of level 1 does not look there.
 //
 // Zeros are written ahead, so that a sync has data to write and no new size.
 const (
@@ -44,6 +45,7 @@ const (
 const (
 	kindWrite    byte = 1
 	kindResolved byte = 2
+	kindReceipt  byte = 3 // only behind a seal
 )
 
 type record struct {
@@ -65,15 +67,10 @@ func appendHead(b []byte, generation uint64) []byte {
 	return appendCRC(binary.BigEndian.AppendUint64(append(b, magic...), generation), 0)
 }
 
-func readHead(r io.ReaderAt) (generation uint64, err error) {
-	b := make([]byte, headSize)
-	if _, err := r.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	if !bytes.Equal(b, appendHead(nil, binary.BigEndian.Uint64(b[len(magic):]))) {
-		return 0, fmt.Errorf("%w: its head cannot be read", ErrDamaged)
-	}
-	return binary.BigEndian.Uint64(b[len(magic):]), nil
+// parseHead reads the first block.
+func parseHead(b []byte) (generation uint64, ok bool) {
+	generation = binary.BigEndian.Uint64(b[len(magic):])
+	return generation, bytes.Equal(b[:headSize], appendHead(nil, generation))
 }
 
 func appendBatch(b []byte, t batch) []byte {

@@ -31,7 +31,7 @@ func FuzzOpen(f *testing.F) {
 		must(t, err)
 		_, err = file.WriteAt(b, 0)
 		must(t, err)
-		j, err := OpenOn(d, testPath, quiet())
+		j, err := Open(d, both(testPath), quiet())
 		if errors.Is(err, ErrDamaged) {
 			return
 		}
@@ -50,6 +50,17 @@ func FuzzParseBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p := parseBatch(b); p != nil && !bytes.Equal(appendBatch(nil, *p), b) {
 			t.Errorf("another encoding of %v", p)
+		}
+	})
+}
+
+func FuzzParseReceipts(f *testing.F) {
+	f.Add(appendReceipts(nil, writes(1, 2)))
+	f.Add(appendRecords(nil, []record{{kindReceipt, []byte("x")}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		signed := appendBatch(nil, batch{records: b})
+		if n := len(parseReceipts(b)) + len(parseReceipts(signed)); n > len(b) {
+			t.Errorf("%d receipts in %d bytes", n, len(b))
 		}
 	})
 }

@@ -7,17 +7,17 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"path"
 	"slices"
 	"sync"
 
-	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/vfs"
 )
 
 var (
-	// ErrDamaged says that a part of the file that was once confirmed cannot be
-	// read. The file is left as it is, for its caller to keep aside.
+	// ErrDamaged says that a part that was once confirmed can be read in no
+	// copy. The files are left as they are, for the caller to keep aside.
 	ErrDamaged = errors.New("journal is damaged")
 	// ErrFull says that the disk is full: the write was not accepted. What was accepted before is unharmed.
 	ErrFull = errors.New("disk is full")
@@ -34,6 +34,8 @@ var (
 // A write stands in the file from Append to Resolve. A crash may undo a Resolve,
 // never an Append: a write that comes back is offered again, and its ID makes that harmless.
 type Journal struct {
+	mended bool
+
 	// turn holds one token: who takes it may write to the file, and owns what
 	// follows. It is taken before mu. (A mutex would do, but hide waiting from synctest.)
 	turn   chan struct{}
@@ -60,60 +62,77 @@ type group struct {
 // to the file, while others are not settled.
 const lazyResolves = 64
 
-// Open opens the journal at path on the operating system's disk, or makes an empty
-// one; its directory is made too.
-func Open(path string, logger *slog.Logger) (*Journal, error) {
-	return OpenOn(vfs.OS{}, path, logger)
+func newJournal() *Journal {
+	return &Journal{turn: make(chan struct{}, 1), places: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
 }
 
-// OpenOn is Open on any disk; slog.Default when logger is nil. ErrDamaged when
-// the file cannot be trusted. A full disk does not keep it from opening.
-func OpenOn(fsys vfs.FS, path string, logger *slog.Logger) (*Journal, error) {
-	if logger == nil {
-		logger = slog.Default()
-	}
-	j := &Journal{turn: make(chan struct{}, 1), places: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
-	f, err := openFile(fsys, path, j.replay)
-	if err != nil {
+// Open opens a journal, or makes an empty one, with its directories; slog.Default when logger is nil. What one copy
+// lacks it gets from the others; ErrDamaged when none has it. A full disk does not keep it from opening.
+func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
+	j := newJournal()
+	if err := j.read(fsys, paths, cmp.Or(logger, slog.Default())); err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
-	j.file = f
-	if f.f != nil && f.stale {
-		logger.Info("journal ends in a torn write", "path", path)
-	}
 	if err := j.begin(); err != nil && !vfs.ErrFull(err) {
-		return nil, fmt.Errorf("open journal: %w", errors.Join(err, f.close()))
+		return nil, fmt.Errorf("open journal: %w", errors.Join(err, j.file.close()))
 	}
 	return j, nil
 }
 
+func (j *Journal) read(fsys vfs.FS, paths Paths, logger *slog.Logger) error {
+	for _, p := range paths {
+		if err := fsys.MkdirAll(path.Dir(p)); err != nil {
+			return err
+		}
+	}
+	ss, err := scanAll(fsys, paths)
+	if err != nil {
+		return err
+	}
+	left, err := ss.remains()
+	if err != nil {
+		return err
+	}
+	for _, w := range left.Writes {
+		j.add(w)
+	}
+	if j.mended = ss.harmed(); ss.there() && !ss.alike() {
+		logger.Info("journal is written anew", "path", paths[0], "harmed", j.mended)
+	}
+	j.file, err = openFile(fsys, paths, ss)
+	return err
+}
+
+// Mended reports whether Open found damage that cost nothing. What a power cut leaves is none.
+func (j *Journal) Mended() bool { return j.mended }
+
 // begin makes durable what a killed program may have left unsynced.
 func (j *Journal) begin() error {
-	if err := j.file.prepare(j.bodies); err != nil {
+	if err := j.file.prepare(j.Pending); err != nil {
 		return err
 	}
 	return j.file.sync()
 }
 
-// replay takes in one record of the file.
-func (j *Journal) replay(r record) error {
+// replay takes in one record of the file, and returns the write that it is about.
+func (j *Journal) replay(r record) (none catalog.WriteID, _ error) {
 	switch r.kind {
 	case kindWrite:
 		w, err := catalog.DecodeWrite(r.body)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrDamaged, err)
+			return none, fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		j.add(w)
+		return w.ID, nil
 	case kindResolved:
 		id, err := decodeID(r.body)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrDamaged, err)
+			return none, fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		j.remove(id)
-	default:
-		return fmt.Errorf("%w: record of kind %d", ErrDamaged, r.kind)
+		return id, nil
 	}
-	return nil
+	return none, fmt.Errorf("%w: record of kind %d", ErrDamaged, r.kind)
 }
 
 // add takes a write that is on disk. One that is there already keeps its place.
@@ -136,7 +155,7 @@ func (j *Journal) remove(id catalog.WriteID) bool {
 }
 
 // Append accepts the writes, all or none, in their order; on return they are on disk. Concurrent
-// callers share a sync. A write that is in the journal already stays where it is.
+// callers share one sync of each copy. A write that is in the journal already stays where it is.
 func (j *Journal) Append(ws ...catalog.Write) error {
 	if len(ws) == 0 {
 		return nil
@@ -186,6 +205,7 @@ func (j *Journal) commit(g *group) {
 	if g.err != nil {
 		return
 	}
+	j.file.seal(g.writes)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.resolved = j.resolved[len(resolved):]
@@ -199,7 +219,7 @@ func (j *Journal) write(resolved []catalog.WriteID, bodies [][]byte) error {
 	if j.closed {
 		return ErrClosed
 	}
-	if err := j.file.prepare(j.bodies); err != nil {
+	if err := j.file.prepare(j.Pending); err != nil {
 		return err
 	}
 	if err := j.file.append(resolvedAndWrites(resolved, bodies)); err != nil {
@@ -217,20 +237,6 @@ func resolvedAndWrites(resolved []catalog.WriteID, bodies [][]byte) []record {
 		records = append(records, record{kindWrite, b})
 	}
 	return records
-}
-
-// bodies visits the encoded writes in the journal, in order, for a new file.
-func (j *Journal) bodies(yield func([]byte) error) error {
-	for _, w := range j.Pending() {
-		b, err := wire.Marshal(w) // EncodeWrite might refuse what an older version accepted
-		if err != nil {
-			return err
-		}
-		if err := yield(b); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Resolve forgets writes that are settled; IDs that are not in the journal do not
@@ -266,7 +272,7 @@ func (j *Journal) Sync() error {
 	if j.closed {
 		return ErrClosed
 	}
-	err := j.file.prepare(j.bodies)
+	err := j.file.prepare(j.Pending)
 	if err == nil {
 		err = j.tellResolved()
 	}

@@ -18,6 +18,11 @@ import (
 
 const testPath = "journal/space.db"
 
+// both names the two copies of a journal.
+func both(first string) Paths {
+	return Paths{first, filepath.Join(filepath.Dir(first)+"-copies", "space")}
+}
+
 // write is the n-th write of a test.
 func write(n uint64) catalog.Write {
 	return catalog.Write{
@@ -35,7 +40,7 @@ func writes(ns ...uint64) (ws []catalog.Write) {
 
 func openTest(t *testing.T, d vfs.FS, path string) *Journal {
 	t.Helper()
-	j, err := OpenOn(d, path, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	j, err := Open(d, both(path), slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +102,7 @@ func TestWritesStayInOrderUntilResolved(t *testing.T) {
 
 func TestOpenOnTheOperatingSystem(t *testing.T) {
 	path := filepath.Join(t.TempDir(), testPath)
-	j, err := Open(path, nil)
+	j, err := Open(vfs.OS{}, both(path), nil)
 	must(t, err)
 	must(t, j.Append(writes(1)...))
 	must(t, j.Close())
@@ -108,7 +113,7 @@ func TestOpenOnTheOperatingSystem(t *testing.T) {
 	if err := j.Resolve(id(1)); !errors.Is(err, ErrClosed) {
 		t.Errorf("resolve: %v", err)
 	}
-	if j, err = Open(path, nil); err != nil {
+	if j, err = Open(vfs.OS{}, both(path), nil); err != nil {
 		t.Fatal(err)
 	}
 	defer j.Close()
@@ -189,8 +194,8 @@ func TestConcurrentAppendsShareASync(t *testing.T) {
 		must(t, j.Resolve(id(1)))
 		close(gate)
 		wg.Wait()
-		if d.syncs != 2 {
-			t.Errorf("%d syncs for the first and the 19 who came during it, want 2", d.syncs)
+		if d.syncs != 2*2 {
+			t.Errorf("%d syncs for the first and the 19 who came during it, want 2 of each copy", d.syncs)
 		}
 		want := make([]uint64, 20)
 		for i := range want {
@@ -200,7 +205,7 @@ func TestConcurrentAppendsShareASync(t *testing.T) {
 	})
 }
 
-// One small write is one block and one sync; and a file whose writes are settled stays small.
+// One small write is two blocks and one sync of each copy; and a file whose writes are settled stays small.
 func TestTheFileStaysSmall(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTest(t, d, testPath)
@@ -212,13 +217,13 @@ func TestTheFileStaysSmall(t *testing.T) {
 		}
 	}
 	after := d.Stats()
-	if syncs := after.Syncs - before.Syncs; syncs > 2000+20 {
+	if syncs := after.Syncs - before.Syncs; syncs > 2*(2000+40) {
 		t.Errorf("%d syncs for 2000 writes", syncs)
 	}
-	if bytes := (after.Bytes - before.Bytes) / 2000; bytes > 3*block {
+	if bytes := (after.Bytes - before.Bytes) / 2000; bytes > 2*5*block {
 		t.Errorf("%d bytes to the disk for each write", bytes)
 	}
-	if d.Used() > 2*slack {
+	if d.Used() > 3*slack {
 		t.Errorf("file of %d bytes", d.Used())
 	}
 	wantPending(t, j, 1, 1999, 2000)
@@ -260,7 +265,7 @@ func TestALargeJournalIsReadBack(t *testing.T) {
 func TestOpenFailsWhereItCannotBe(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "journal"), nil, 0o600))
-	if _, err := Open(filepath.Join(dir, testPath), nil); err == nil || errors.Is(err, ErrDamaged) {
+	if _, err := Open(vfs.OS{}, both(filepath.Join(dir, testPath)), nil); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("in a file: %v", err)
 	}
 }

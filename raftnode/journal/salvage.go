@@ -1,63 +1,84 @@
 package journal
 
 import (
-	"encoding/binary"
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
+	"io/fs"
+	"maps"
+	"slices"
 
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/vfs"
 )
 
-// Salvage returns the writes that can be read of a damaged journal, in the order of Append, but for those
-// that it is known to have resolved; the file is left as it is. A write that was resolved in a part that cannot be read
-// comes back: its ID makes that harmless.
-func Salvage(fsys vfs.FS, path string) ([]catalog.Write, error) {
-	old, err := fsys.OpenFile(path, os.O_RDONLY)
-	if err != nil {
-		return nil, fmt.Errorf("salvage journal: %w", err)
-	}
-	f := &file{fs: fsys, path: path, f: old}
-	j := &Journal{places: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
-	if err := errors.Join(f.salvage(j.replay), f.close()); err != nil {
-		return nil, fmt.Errorf("salvage journal: %w", err)
-	}
-	return j.Pending(), nil
+// Remains is what the copies of a journal have together.
+type Remains struct {
+	// Writes can be read, and are not known to be resolved; in the order of Append. One that was
+	// resolved in a part that cannot be read comes back: its ID makes that harmless.
+	Writes []catalog.Write
+	// Lost has a name for each write that is known to be lost, empty where it named nothing. There may be more.
+	Lost []string
 }
 
-// salvage visits the records of every good batch, wherever it stands. Blocks and records that cannot be read
-// are passed over.
-func (f *file) salvage(visit func(record) error) error {
-	size, err := f.f.Size()
-	if err != nil {
-		return err
+// Salvage returns what is left of a damaged journal; its files stay as they are.
+func Salvage(fsys vfs.FS, paths Paths) (Remains, error) {
+	ss, err := scanAll(fsys, paths)
+	if err == nil && !ss.there() {
+		err = fs.ErrNotExist
 	}
-	generation, headErr := readHead(f.f)
-	for at := int64(block); at < size; {
-		if f.generation = generation; headErr != nil {
-			f.generation = f.generationAt(at) // that of the file stands in every batch, too
+	if err != nil {
+		return Remains{}, fmt.Errorf("salvage journal: %w", err)
+	}
+	left, _ := ss.remains() // that it is damaged is known
+	return left, nil
+}
+
+// remains reads the copies together, and says ErrDamaged besides when all of them lack something that was synced.
+// Of two generations nobody knows the later: what waits in either waits.
+func (ss scans) remains() (left Remains, damage error) {
+	merged := ss.merged()
+	if len(merged) == 0 && ss.there() {
+		return left, errors.Join(fmt.Errorf("%w: nothing in it can be read", ErrDamaged), ss[0].unread)
+	}
+	all, met := newJournal(), map[catalog.WriteID]bool{}
+	var receipts []receipt
+	for _, s := range merged {
+		ws, err := s.replay(met)
+		damage, receipts = cmp.Or(damage, err), append(receipts, s.receipts...)
+		for _, w := range ws {
+			all.add(w)
 		}
-		b, err := f.batch(at, size)
-		if err != nil || b == nil {
-			at += block
-			continue
+	}
+	for _, r := range receipts {
+		if !met[r.ID] {
+			met[r.ID], left.Lost = true, append(left.Lost, r.Name)
 		}
-		generation, headErr = f.generation, nil
-		_ = eachRecord(b.records, func(r record) error {
-			_ = visit(r) // one that this version does not know hides no other
-			return nil
+	}
+	left.Writes = all.Pending()
+	return left, damage
+}
+
+// replay returns the writes that wait by one generation, and notes all that it has met. What lies behind a torn end
+// is left out; what lies behind damage is not.
+func (s *scan) replay(met map[catalog.WriteID]bool) (ws []catalog.Write, damage error) {
+	numbers := slices.Sorted(maps.Keys(s.batches))
+	switch n := s.unbroken(); {
+	case s.unread != nil:
+		damage = fmt.Errorf("%w: %w", ErrDamaged, s.unread)
+	case n < s.synced:
+		damage = fmt.Errorf("%w: batch %d was synced and cannot be read", ErrDamaged, n)
+	default:
+		numbers = numbers[:n]
+	}
+	j := newJournal()
+	for _, n := range numbers {
+		err := eachRecord(s.batches[n], func(r record) error {
+			id, err := j.replay(r)
+			met[id], damage = true, cmp.Or(damage, err)
+			return nil // one that this version does not know hides no other
 		})
-		at += b.blocks()
+		damage = cmp.Or(damage, err)
 	}
-	return nil
-}
-
-// generationAt returns what would be the generation of a batch at an offset, zero when that cannot be read.
-func (f *file) generationAt(at int64) uint64 {
-	var b [8]byte
-	if _, err := f.f.ReadAt(b[:], at); err != nil {
-		return 0
-	}
-	return binary.BigEndian.Uint64(b[:])
+	return j.Pending(), damage
 }

@@ -14,10 +14,12 @@ func TestSalvageReadsAroundTheDamage(t *testing.T) {
 	for name, damage := range map[string]struct {
 		at   int64
 		want []uint64
+		lost []string
 	}{
-		"head":              {0, []uint64{2, 3, 4}},
-		"a batch":           {2 * block, []uint64{3, 4}},
-		"what was resolved": {4 * block, []uint64{1, 2, 3}}, // with the last write, in one batch
+		"head":              {0, []uint64{2, 3, 4}, nil},
+		"a batch":           {3 * block, []uint64{3, 4}, []string{"ddd"}},
+		"a resolved write":  {block, []uint64{2, 3, 4}, nil},
+		"what was resolved": {7 * block, []uint64{1, 2, 3}, []string{"ddddd"}}, // with the last write, in one batch
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "space.db")
@@ -34,14 +36,14 @@ func TestSalvageReadsAroundTheDamage(t *testing.T) {
 			must(t, err)
 			must(t, f.Close())
 
-			ws, err := Salvage(vfs.OS{}, path)
+			left, err := Salvage(vfs.OS{}, Paths{path})
 			must(t, err)
 			var got []uint64
-			for _, w := range ws {
+			for _, w := range left.Writes {
 				got = append(got, w.ID.Seq)
 			}
-			if !slices.Equal(got, damage.want) {
-				t.Errorf("read %v, want %v", got, damage.want)
+			if !slices.Equal(got, damage.want) || !slices.Equal(left.Lost, damage.lost) {
+				t.Errorf("read %v and lost %q, want %v and %q", got, left.Lost, damage.want, damage.lost)
 			}
 		})
 	}
@@ -50,10 +52,10 @@ func TestSalvageReadsAroundTheDamage(t *testing.T) {
 func TestSalvageOfWhatIsNoJournal(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "space.db")
 	must(t, os.WriteFile(path, make([]byte, 10*block+7), 0o600))
-	if ws, err := Salvage(vfs.OS{}, path); err != nil || len(ws) != 0 {
-		t.Errorf("read %v, %v; want nothing", ws, err)
+	if left, err := Salvage(vfs.OS{}, Paths{path}); err != nil || len(left.Writes) != 0 {
+		t.Errorf("read %v, %v; want nothing", left, err)
 	}
-	if _, err := Salvage(vfs.OS{}, path+".none"); err == nil {
+	if _, err := Salvage(vfs.OS{}, Paths{path + ".none"}); err == nil {
 		t.Error("a file that is not there was read")
 	}
 }
