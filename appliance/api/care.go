@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/status"
 	"redhen/appliance/words"
+	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/scrub"
 )
@@ -62,7 +63,8 @@ func (s *server) unsent(r *http.Request) (any, error) {
 	if len(aside) == 0 {
 		return Unsent{}, nil
 	}
-	return Unsent{len(aside), status.Unsent(words.In(r.Context()), aside)}, nil
+	all := func(ident.ShardID) bool { return true } // who may open the socket may read the disk
+	return Unsent{len(aside), status.Unsent(words.In(r.Context()), aside, all)}, nil
 }
 
 func (s *server) giveUpUnsent(*http.Request) (any, error) { return nil, s.Care.GiveUpDamaged() }

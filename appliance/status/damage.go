@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"redhen/appliance/words"
+	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
 )
@@ -55,8 +56,9 @@ func findUnsent(s *scene) []finding {
 	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "kept as " + sh.Damaged, sh.Damaged != "" })
 }
 
-// Unsent says what became of damaged notes, and what is lost once they are given up.
-func Unsent(w *words.Words, aside []raftnode.DamagedJournal) string {
+// Unsent says what became of damaged notes, and what is lost once they are given up. It names
+// files of the reader's own spaces alone.
+func Unsent(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.ShardID) bool) string {
 	read := 0
 	for _, d := range aside {
 		read += d.Read
@@ -65,7 +67,7 @@ func Unsent(w *words.Words, aside []raftnode.DamagedJournal) string {
 	if read == 0 {
 		text = w.Say("unsent.text.none")
 	}
-	return text + " " + w.Say("unsent.lost")
+	return text + unsentLost(w, aside, own) + " " + w.Say("unsent.lost")
 }
 
 // findMended tells of pieces of files; lists and logs have rows of their own.

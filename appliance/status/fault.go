@@ -95,6 +95,9 @@ func findFaults(s *scene) []Fault {
 			faults = append(faults, r.tell(s.Words, f))
 		}
 	}
+	for i, f := range faults {
+		faults[i].Lost = BesideLoss(s.Words, faults, f.Lost)
+	}
 	slices.SortStableFunc(faults, func(a, b Fault) int { return int(b.Weight) - int(a.Weight) })
 	return faults
 }

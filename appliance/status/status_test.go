@@ -182,6 +182,7 @@ func faultScenes() map[Code]Facts {
 		CodeTrouble:        edit(func(s *raftnode.ShardStatus) { s.Trouble = "copy state: input/output error" }),
 		CodeListRotten:     edit(func(s *raftnode.ShardStatus) { s.Trouble = raftnode.ErrStateRotten.Error() + ": checksum" }),
 		CodeJournalDamaged: edit(func(s *raftnode.ShardStatus) { s.Damaged, s.Trouble = "x", "the disk is full" }),
+		CodeJournalMended:  edit(func(s *raftnode.ShardStatus) { s.Recopied = true }),
 		CodeMended:         edit(func(s *raftnode.ShardStatus) { s.Mended = 2 }),
 		CodeListMended:     edit(func(s *raftnode.ShardStatus) { s.Mended, s.Rebuilt = 1, 1 }),
 		CodeLogMended:      edit(func(s *raftnode.ShardStatus) { s.Mended, s.Renumbered = 1, 1 }),

@@ -35,6 +35,7 @@ const (
 	CodePicked         Code = "two-sides-picked"
 	CodeListRotten     Code = "list-rotten"
 	CodeJournalDamaged Code = "unsent-damaged"
+	CodeJournalMended  Code = "unsent-mended"
 	CodeUnchecked      Code = "not-checked"
 	CodeDrill          Code = "drill-failed"
 	CodeSilent         Code = "house-silent"
@@ -118,6 +119,7 @@ func notes() []row {
 		{code: CodeMended, weight: Note, find: findMended},
 		{code: CodeListMended, weight: Note, find: findMendedLists},
 		{code: CodeLogMended, weight: Note, find: findMendedLogs},
+		{code: CodeJournalMended, weight: Note, find: findRecopied},
 		{code: CodeUnchecked, weight: Note, find: findUnchecked},
 		{code: CodeOutside, weight: Note, find: findOutside},
 	}

@@ -113,6 +113,7 @@ func (q *request) home() (h homeBody) {
 		if n := len(h.Days); n == 0 || h.Days[n-1].Day != l.Day {
 			h.Days = append(h.Days, diaryDay{Day: l.Day})
 		}
+		l.Lost = status.BesideLoss(q.Words, r.Faults, l.Lost)
 		last := &h.Days[len(h.Days)-1]
 		last.Lines = append(last.Lines, l)
 	}

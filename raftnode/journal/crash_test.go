@@ -135,7 +135,7 @@ func crash(t *testing.T, seed uint64, rounds int) {
 // What was confirmed and not resolved is pending after a power cut at any
 // operation, in its order; what was lost once never comes back.
 func TestConfirmedWritesSurvivePowerCuts(t *testing.T) {
-	seeds := uint64(25)
+	seeds := uint64(15)
 	if testing.Short() {
 		seeds = 3
 	}

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/update"
 	"redhen/appliance/web/page"
+	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/scrub"
@@ -59,7 +60,9 @@ func (p *Pages) showBox(q *page.Request, f *page.Form, which string) error {
 	}
 	body := boxBody{ThisBox: q.ThisBox(), Which: which, Strangers: r.Strangers, Key: r.Key, Rented: rentedLines(p.Strangers.Rented())}
 	if aside := p.Scrubber.Damaged(); len(aside) > 0 {
-		body.Unsent = status.Unsent(q.Words, aside)
+		body.Unsent = status.Unsent(q.Words, aside, func(id ident.ShardID) bool {
+			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.Who.Name })
+		})
 	}
 	body.Scrub, _ = p.scrubNow(q)
 	if c := lastCheck(r, q); c != nil && body.Scrub.Last == "" {

@@ -1,0 +1,51 @@
+package status
+
+import (
+	"slices"
+	"strings"
+
+	"redhen/appliance/words"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+// maxUnsentNames is how many lost changes are named.
+const maxUnsentNames = 20
+
+// findRecopied tells of notes that were made again from their second copy.
+func findRecopied(s *scene) []finding {
+	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "journal", sh.Recopied })
+}
+
+// unsentLost says how many changes damaged notes are known to have lost, and names those of the reader's own spaces.
+func unsentLost(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.ShardID) bool) string {
+	var names []string
+	n := 0
+	for _, d := range aside {
+		if n += len(d.Lost); own(d.Space) {
+			names = append(names, d.Lost...)
+		}
+	}
+	if n == 0 {
+		return ""
+	}
+	text := " " + w.Say("unsent.count", "n", n)
+	slices.Sort(names)
+	if names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" }); len(names) > 0 {
+		shown := min(len(names), maxUnsentNames)
+		text += " " + w.Say("unsent.names", "names", w.Names(names[:shown], len(names)-shown))
+	}
+	return text
+}
+
+// Loses reports whether the fault has cost something, or may have.
+func (f Fault) Loses() bool { return f.Code == CodeJournalDamaged || f.Code == CodeLogSalvaged }
+
+// BesideLoss returns what something says of losses as it is said beside these faults: where one of
+// them loses, "Nothing is lost" would be taken for all.
+func BesideLoss(w *words.Words, faults []Fault, lost string) string {
+	if rest, ok := strings.CutPrefix(lost, w.Say("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.Loses) {
+		return w.Say("lost.not-by-this") + rest
+	}
+	return lost
+}
