@@ -70,7 +70,7 @@ func TestTheOldLifeIsRemoved(t *testing.T) {
 		t.Errorf("the card's settings: %+v, %v", got, err)
 	}
 	left, err := fs.Glob(os.DirFS(dir), "*")
-	if got := strings.Join(left, " "); err != nil || got != "lock redhen.sock seed.toml update" {
+	if got := strings.Join(left, " "); err != nil || got != "lock redhen.sock seed.toml seed.toml.new update" {
 		t.Errorf("left: %q, %v", got, err)
 	}
 }

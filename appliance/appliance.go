@@ -132,6 +132,8 @@ type Appliance struct {
 
 	tooOld bool // for its circle: it does nothing but take an update
 
+	mendedNotes []string // files that had gone bad, and were put right at the start
+
 	anew chan struct{} // capacity 1: the box is to begin anew
 
 	linked  bool            // the host runs
@@ -161,6 +163,7 @@ func (a *Appliance) openState() error {
 		return err
 	}
 	a.unlock = unlock
+	a.mendNotes()
 	if err := finishAnew(a.cfg.Dir, a.log); err != nil {
 		return err
 	}
@@ -214,7 +217,7 @@ func (a *Appliance) openLinks() (err error) {
 	a.host, err = p2p.New(a.cfg.Underlay(p2p.Config{
 		Key: a.key, Port: a.cfg.P2P, ListenIP: a.cfg.Listen, Dir: a.cfg.Dir,
 		MDNS: a.cfg.LAN, PortMap: a.cfg.LAN, MapTCP: a.mapTCP(), Logger: a.log,
-		Strangers: a.cfg.LAN && strangersAllowed(a.cfg.Dir, a.log),
+		Strangers: a.cfg.LAN && strangersAllowed(a.cfg.Dir),
 	}))
 	if err != nil {
 		return err
@@ -295,6 +298,7 @@ func (a *Appliance) openPeople() (err error) {
 		Public:       a.publicName,
 		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
 		CardProblems: a.cardProblems,
+		MendedNotes:  a.mendedNotes,
 		File:         filepath.Join(a.cfg.Dir, statedir.Copies),
 	})
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -26,7 +25,6 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/vault"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
@@ -237,16 +235,12 @@ func (a *Appliance) afterTheft(ctx context.Context) error {
 	return a.public.vault.Put(ctx, rotatedName, strconv.AppendUint(nil, stolen, 10))
 }
 
-func servesHere(dir string) bool {
-	b, err := onefile.Read(filepath.Join(dir, statedir.Visitors), 16)
-	return err != nil || strings.TrimSpace(string(b)) != "off"
-}
+func servesHere(dir string) bool { return switchedOn(filepath.Join(dir, statedir.Visitors)) }
 
 // ServeVisitors says whether this box serves visitors of the public name; off: it only passes
 // them on to other houses.
 func (a *Appliance) ServeVisitors(on bool) error {
-	word := map[bool]string{true: "on\n", false: "off\n"}[on]
-	return onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Visitors), []byte(word))
+	return setSwitch(filepath.Join(a.cfg.Dir, statedir.Visitors), on)
 }
 
 var _ vault.Node = (*raftnode.Node)(nil)

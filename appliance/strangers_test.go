@@ -1,7 +1,6 @@
 package appliance
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,15 +10,15 @@ import (
 
 // Rule: the help of strangers is on until it is switched off, and stays off.
 func TestStrangersAreAllowedUntilSwitchedOff(t *testing.T) {
-	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
-	if !strangersAllowed(dir, log) {
+	dir := t.TempDir()
+	if !strangersAllowed(dir) {
 		t.Error("off as delivered")
 	}
-	for text, want := range map[string]bool{"off": false, "off\n": false, "on\n": true, "a text that is far too long for it": false} {
+	for text, want := range map[string]bool{"off": false, "": false, "ofg\n": false, "off\n": false, "on\n": true, "a text that is far too long for it": false} {
 		if err := os.WriteFile(filepath.Join(dir, statedir.Strangers), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := strangersAllowed(dir, log); got != want {
+		if got := strangersAllowed(dir); got != want {
 			t.Errorf("%q: %v", text, got)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -176,7 +175,7 @@ func (a *Appliance) rememberUpdate(release string, number uint64) error {
 	if err != nil {
 		return fmt.Errorf("remember update: %w", err)
 	}
-	return onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Installed), b)
+	return onefile.Keep(filepath.Join(a.cfg.Dir, statedir.Installed), b)
 }
 
 // inReach are the boxes in reach.
@@ -191,7 +190,7 @@ func (a *Appliance) inReach() (boxes []ident.BoxID) {
 
 // lastTried returns what was tried last, false when the diary knows already.
 func (a *Appliance) lastTried() (t tried, ok bool) {
-	b, err := onefile.Read(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
+	b, err := onefile.Kept(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &t)
 	}
@@ -213,7 +212,7 @@ func (a *Appliance) tellUpdate(ctx context.Context) {
 	}
 	for {
 		if a.sayUpdate(ctx, t) {
-			os.Remove(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
+			onefile.Drop(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
 			return
 		}
 		select {

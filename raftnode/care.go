@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -35,20 +34,15 @@ type CareStatus struct {
 	Blocked string       `cbor:"4,keyasint,omitempty"` // why nothing may be removed; empty: it may
 }
 
-func (n *Node) openCare() (err error) {
+func (n *Node) openCare() {
 	c := &n.care
 	c.lost, c.counted = make(chan lostCall), make(chan struct{})
 	c.uploads.held = map[*upload]bool{}
-	if c.clock, err = uptime.Open(filepath.Join(n.cfg.Dir, statedir.Running), n.log); err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	c.scrub, err = scrub.Open(scrub.Config{
+	c.clock = uptime.Open(filepath.Join(n.cfg.Dir, statedir.Running), n.log)
+	c.scrub = scrub.Open(scrub.Config{
 		Path: filepath.Join(n.cfg.Dir, statedir.Scrub), Chunks: n.cfg.Chunks, Lists: n.checkLists, Mend: n.mendLost,
 		Logger: n.log, Now: n.now, Every: n.cfg.ScrubEvery,
 	})
-	if err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
 	c.garbage = garbage.New(garbage.Config{
 		Chunks: n.cfg.Chunks, Needed: n.needed, Blocked: n.keepsAll, Now: c.clock.Now,
 		Logger: n.log, Grace: n.cfg.GarbageAfter, Every: n.cfg.SweepEvery,
@@ -57,7 +51,6 @@ func (n *Node) openCare() (err error) {
 	n.cfg.Net.Handle(serviceRelied, n.whenRunning(n.serveRelied))
 	n.cfg.Net.Handle(serviceRoom, n.whenRunning(n.serveRoom))
 	n.cfg.Net.Handle(serviceWeigh, n.whenRunning(n.serveWeigh))
-	return nil
 }
 
 // takeCare starts what runs beside people's work; each part ends with the Node.

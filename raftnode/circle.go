@@ -253,11 +253,11 @@ func (n *Node) useNumber(shard ident.ShardID, id ident.ReplicaID) error {
 	if id <= n.usedNumber(shard) {
 		return nil
 	}
-	return onefile.Replace(n.numberPath(shard), binary.BigEndian.AppendUint64(nil, uint64(id)))
+	return onefile.Keep(n.numberPath(shard), binary.BigEndian.AppendUint64(nil, uint64(id)))
 }
 
 func (n *Node) usedNumber(shard ident.ShardID) ident.ReplicaID {
-	b, err := onefile.Read(n.numberPath(shard), 8)
+	b, err := onefile.Kept(n.numberPath(shard), 8)
 	if err != nil || len(b) != 8 {
 		return 0
 	}

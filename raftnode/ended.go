@@ -54,8 +54,8 @@ func (n *Node) watchEnded(ctx context.Context) {
 func (n *Node) removeIfDue(ctx context.Context, s directory.Space) error {
 	path, now := filepath.Join(n.cfg.Dir, statedir.Shards, s.ID.String()+statedir.DotEnded), n.care.clock.Now()
 	var note endedNote
-	if b, err := onefile.Read(path, maxEndedNote); err != nil || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
-		return onefile.Replace(path, wire.MustMarshal(endedNote{s.Version, now}))
+	if b, ok := onefile.Checked(path, maxEndedNote); !ok || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
+		return onefile.Keep(path, wire.MustMarshal(endedNote{s.Version, now}))
 	}
 	if rep := n.replica(ident.CircleShard); rep == nil || !rep.leads() || now-note.Running < n.cfg.EndedFor.Milliseconds() {
 		return nil

@@ -42,20 +42,20 @@ func (n *Node) eraPath(shard ident.ShardID) string {
 	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotEra)
 }
 
-// readEraNote returns the note that stands for a shard, nil when none does.
-func (n *Node) readEraNote(shard ident.ShardID) (*eraNote, error) {
-	b, err := onefile.Read(n.eraPath(shard), maxEraNote)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
+// readEraNote returns the note that stands for a shard, nil when none does or it cannot be read.
+func (n *Node) readEraNote(shard ident.ShardID) *eraNote {
 	var note eraNote
-	if err := wire.Unmarshal(b, &note); err != nil {
-		return nil, fmt.Errorf("note of an era: %w", err)
+	b, err := onefile.Kept(n.eraPath(shard), maxEraNote)
+	if err == nil {
+		err = wire.Unmarshal(b, &note)
 	}
-	return &note, nil
+	if err == nil {
+		return &note
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("note of an era unreadable", "shard", shard, "err", err) // see unnotedEra
+	}
+	return nil
 }
 
 // newNumberAfter draws a number for the replica with which an era begins. Two sides
@@ -67,7 +67,7 @@ func newNumberAfter(next ident.ReplicaID) ident.ReplicaID {
 // beginEra has the replica of a group begin an era; on the loop. Then is called on it.
 // Where a step goes wrong the box stops, and the next start goes on by the note.
 func (n *Node) beginEra(g *group, note eraNote, then func(error)) {
-	if err := onefile.Replace(n.eraPath(g.shard), wire.MustMarshal(note)); err != nil {
+	if err := onefile.Keep(n.eraPath(g.shard), wire.MustMarshal(note)); err != nil {
 		then(fmt.Errorf("note of an era: %w", err))
 		return
 	}
@@ -103,21 +103,16 @@ func (n *Node) endWork(rep *replica, last func() error, then func(error)) {
 
 // resumeEra goes on with what a power cut ended, before the replica is opened. It
 // returns the number that the replica now has.
-func (n *Node) resumeEra(shard ident.ShardID, id ident.ReplicaID) (ident.ReplicaID, error) {
-	note, err := n.readEraNote(shard)
-	switch {
-	case err != nil:
-		return 0, err
-	case note == nil:
-		return id, nil
-	case note.Old != id: // all that was left to do was to remove the note
-		return id, onefile.Remove(n.eraPath(shard))
+func (n *Node) resumeEra(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
+	note := n.readEraNote(shard)
+	if note == nil || note.Old != id { // all that was left to do was to remove the note
+		return id, onefile.Drop(n.eraPath(shard))
 	}
 	r := &replica{n: n, shard: shard, id: id, work: newMail(), change: make(chan struct{}), path: n.statePath(shard, id)}
 	r.debt = newDebt(r)
 	r.state, err = kv.Open(r.path)
 	if errors.Is(err, kv.ErrDamaged) { // without a state none begins; openReplica sees to it, and the box starts
-		return id, onefile.Remove(n.eraPath(shard))
+		return id, onefile.Drop(n.eraPath(shard))
 	}
 	if err != nil {
 		return 0, err
@@ -144,7 +139,7 @@ func (n *Node) eraSteps(r *replica, note eraNote) (steps []func() error) {
 	default:
 		steps = n.movingSteps(r, note.New, 0)
 	}
-	return append(steps, func() error { return onefile.Remove(n.eraPath(r.shard)) })
+	return append(steps, func() error { return onefile.Drop(n.eraPath(r.shard)) })
 }
 
 // inOrder does one step after the other, up to the first that goes wrong.

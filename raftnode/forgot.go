@@ -2,8 +2,6 @@ package raftnode
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -127,13 +125,8 @@ func (n *Node) openCounts() {
 		t.atStart[shard] = count{Shard: shard, Replica: rep.id, At: Position{term, last}}
 	}
 	var saved map[ident.BoxID][]count
-	b, err := onefile.Read(n.countsPath(), maxCountsFile)
-	if err == nil {
-		err = wire.Unmarshal(b, &saved)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.log.Warn("read counts", "err", err)
-		return
+	if b, ok := onefile.Checked(n.countsPath(), maxCountsFile); !ok || wire.Unmarshal(b, &saved) != nil {
+		return // a count that is too high would say for ever that a friend forgot
 	}
 	for box, list := range saved {
 		for _, c := range list {
@@ -149,7 +142,7 @@ func (n *Node) saveCounts() {
 	if counts == nil {
 		return
 	}
-	if err := onefile.Replace(n.countsPath(), wire.MustMarshal(counts)); err != nil {
+	if err := onefile.Keep(n.countsPath(), wire.MustMarshal(counts)); err != nil {
 		n.log.Warn("save counts", "err", err) // tried again when one changes
 	}
 }

@@ -149,14 +149,12 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = n.openAll(); err == nil {
-		err = n.openCare()
-	}
-	if err != nil {
+	if err := n.openAll(); err != nil {
 		n.end()
 		n.close()
 		return nil, err
 	}
+	n.openCare()
 	n.openCounts()
 	n.serve()
 	return n, nil
@@ -245,7 +243,7 @@ func (n *Node) openOne(shard ident.ShardID, id ident.ReplicaID) error {
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
-	rep, err := openReplica(n, shard, id)
+	rep, err := n.openFound(shard, id)
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}

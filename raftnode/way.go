@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,7 +54,7 @@ func (n *Node) GiveWay(ctx context.Context, id ident.ReplicaID, boxes []ident.Bo
 	if err := n.fetchTheirs(ctx, id, boxes); err != nil {
 		return fmt.Errorf("give way: %w", err)
 	}
-	if err := onefile.Replace(n.wayPath(), wire.MustMarshal(way{Old: old.id, New: id})); err != nil {
+	if err := onefile.Keep(n.wayPath(), wire.MustMarshal(way{Old: old.id, New: id})); err != nil {
 		return fmt.Errorf("give way: %w", err)
 	}
 	n.log.Info("gives way", "replica", id)
@@ -65,16 +64,9 @@ func (n *Node) GiveWay(ctx context.Context, id ident.ReplicaID, boxes []ident.Bo
 
 // resumeWay gives way, or goes on with it, before anything is opened.
 func (n *Node) resumeWay() error {
-	b, err := onefile.Read(n.wayPath(), maxWay)
-	if errors.Is(err, fs.ErrNotExist) {
-		return n.dropTheirs()
-	}
-	if err != nil {
-		return fmt.Errorf("give way: %w", err)
-	}
-	var w way
-	if err := wire.Unmarshal(b, &w); err != nil {
-		return fmt.Errorf("note of the way: %w", err)
+	w, ok := n.wayToGo()
+	if !ok {
+		return inOrder([]func() error{n.turnBack, func() error { return onefile.Drop(n.wayPath()) }, n.dropTheirs})
 	}
 	steps, err := n.waySteps(w)
 	if err == nil {
@@ -102,7 +94,7 @@ func (n *Node) waySteps(w way) (steps []func() error, err error) {
 	}
 	return append(steps,
 		func() error { return n.takeTheirs(w.New) },
-		func() error { return onefile.Remove(n.wayPath()) },
+		func() error { return onefile.Drop(n.wayPath()) },
 		n.dropTheirs), nil
 }
 
@@ -136,7 +128,7 @@ func (n *Node) asideSteps(f stateFile) []func() error {
 		func() error { return n.forgetLog(f.shard) },
 		func() error {
 			for _, p := range []string{n.numberPath(f.shard), n.eraPath(f.shard), r.lostPath(), r.resetPath()} {
-				if err := onefile.Remove(p); err != nil {
+				if err := onefile.Drop(p); err != nil {
 					return err
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing/synctest"
 
+	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 )
 
@@ -21,7 +22,7 @@ type State struct {
 	Files     map[string]string // lengths and checksums, by their names in the state directory
 }
 
-// State returns what the box has. Files that only say how others are reached are left out.
+// State returns what the box has. Spares, and files that only say how others are reached, are left out.
 func (b *Box) State() State {
 	b.w.T.Helper()
 	synctest.Wait() // no file is half-written
@@ -31,7 +32,7 @@ func (b *Box) State() State {
 		return nil
 	})
 	err := filepath.WalkDir(b.Dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() || d.Name() == "addresses" {
+		if err != nil || !d.Type().IsRegular() || d.Name() == statedir.Addresses || strings.HasSuffix(path, statedir.DotNew) {
 			return err
 		}
 		s.Files[strings.TrimPrefix(path, b.Dir+"/")], err = digest(path)

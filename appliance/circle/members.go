@@ -30,7 +30,7 @@ type remembered struct {
 // Remembered returns the members that the box in a state directory had last, none
 // when it never had any.
 func Remembered(dir string) ([]p2p.Member, error) {
-	b, err := onefile.Read(filepath.Join(dir, statedir.Members), maxMembers)
+	b, err := onefile.Kept(filepath.Join(dir, statedir.Members), maxMembers)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -55,7 +55,7 @@ func (c *Circle) remember(members []p2p.Member) error {
 	for _, m := range members {
 		list = append(list, remembered(m))
 	}
-	return onefile.Replace(filepath.Join(c.cfg.Dir, statedir.Members), wire.MustMarshal(list))
+	return onefile.Keep(filepath.Join(c.cfg.Dir, statedir.Members), wire.MustMarshal(list))
 }
 
 // FollowMembers keeps the host's members those of the roster, until ctx ends.

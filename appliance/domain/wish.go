@@ -118,7 +118,7 @@ func (d *Domain) Wished() (w Wish, ok bool) {
 	if d.cfg.WishFile == "" {
 		return w, false
 	}
-	raw, err := onefile.Read(d.cfg.WishFile, maxWish)
+	raw, err := onefile.Kept(d.cfg.WishFile, maxWish)
 	if err != nil || json.Unmarshal(raw, &w) != nil || w.Domain == "" {
 		return Wish{}, false
 	}
@@ -129,7 +129,7 @@ func (d *Domain) Wished() (w Wish, ok bool) {
 func (d *Domain) keepWish(w *Wish) error {
 	raw, err := json.Marshal(w)
 	if err == nil {
-		err = onefile.Replace(d.cfg.WishFile, raw)
+		err = onefile.Keep(d.cfg.WishFile, raw)
 	}
 	if err != nil {
 		return fmt.Errorf("domain: keep the wish for a name: %w", err)
@@ -142,7 +142,7 @@ func (d *Domain) EndWish() error {
 	if d.cfg.WishFile == "" {
 		return nil
 	}
-	if err := onefile.Remove(d.cfg.WishFile); err != nil {
+	if err := onefile.Drop(d.cfg.WishFile); err != nil {
 		return fmt.Errorf("domain: end the wish for a name: %w", err)
 	}
 	return nil

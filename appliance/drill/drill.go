@@ -242,7 +242,7 @@ func (d *Drills) keep(b []byte) error {
 	if last, ok := d.last(); ok && last.Ended > r.Ended {
 		return nil
 	}
-	return onefile.Replace(d.reportPath(), b)
+	return onefile.Keep(d.reportPath(), b)
 }
 
 // Last returns the report of the last drill, if there was one.
@@ -253,7 +253,7 @@ func (d *Drills) Last() (Report, bool) {
 }
 
 func (d *Drills) last() (Report, bool) {
-	b, err := onefile.Read(d.reportPath(), maxReport)
+	b, err := onefile.Kept(d.reportPath(), maxReport)
 	if err != nil {
 		return Report{}, false
 	}

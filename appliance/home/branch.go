@@ -101,7 +101,7 @@ func (h *Home) pickPath() string { return filepath.Join(h.cfg.Dir, statedir.Pick
 
 // picked is what was picked here, or heard, last.
 func (h *Home) picked() *signedPick {
-	b, err := onefile.Read(h.pickPath(), maxPick)
+	b, err := onefile.Kept(h.pickPath(), maxPick)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			h.log.Warn("pick", "err", err)
@@ -143,7 +143,7 @@ func (h *Home) Keep(house string, key ident.Key) error {
 		return err
 	}
 	h.log.Info("picked", "house", house)
-	return onefile.Replace(h.pickPath(), wire.MustMarshal(s))
+	return onefile.Keep(h.pickPath(), wire.MustMarshal(s))
 }
 
 // visit looks for those that this side gave up when it went on alone: they may have
@@ -274,7 +274,7 @@ func (h *Home) choose(p *Parted, said *signedPick) choice {
 			continue
 		}
 		if s == said {
-			if err := onefile.Replace(h.pickPath(), wire.MustMarshal(*s)); err != nil {
+			if err := onefile.Keep(h.pickPath(), wire.MustMarshal(*s)); err != nil {
 				h.log.Warn("keep pick", "err", err)
 			}
 		}

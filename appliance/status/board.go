@@ -207,6 +207,13 @@ func findCard(s *scene) (list []finding) {
 	return list
 }
 
+func findMendedNotes(s *scene) []finding {
+	if len(s.MendedNotes) == 0 {
+		return nil
+	}
+	return []finding{s.aboutBox(s.Self)}
+}
+
 // hardwareFresh is how old what was read of the machine may be.
 const hardwareFresh = 15 * time.Second
 

@@ -41,7 +41,10 @@ func machineScenes() map[Code]Facts {
 	weak.Wifi = Wifi{Network: "Attic", Signal: -8500}
 	card.CardProblems = []Sentence{aboutCard("redhen-wifi.txt, line 2: a Wi-Fi password has 8 to 63 characters")}
 	worn.Hardware = Hardware{Held: true, Volume: disk.Volume{Disk: disk.Disk{Kind: disk.EMMC, Life: disk.Life{Known: true, Used: 90}}}}
+	mended := whole(3)
+	mended.MendedNotes = []string{"tickets"}
 	return map[Code]Facts{
+		CodeNoteMended:   mended,
 		CodeDiskReadOnly: on("zero2w", "/perm/redhen", asItIs), CodeDiskErrors: on("pi3", "/perm/redhen", asItIs),
 		CodeDiskWorn: worn, CodeHot: hot, CodePowerLow: low, CodePowerWasLow: wasLow, CodeClockUnset: unset, CodeCard: card, CodeWifi: wifi, CodeWifiWeak: weak,
 		CodeBetterDisk: on("pi4", "/perm/redhen", func(m fstest.MapFS) {

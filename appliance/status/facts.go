@@ -47,7 +47,9 @@ type Facts struct {
 	Hardware Hardware
 	// CardProblems are about the card with settings.
 	CardProblems []Sentence
-	Wifi         Wifi
+	// MendedNotes are the small files of this box that were put right at its start.
+	MendedNotes []string
+	Wifi        Wifi
 	// Public is the name by which the circle is opened from everywhere, nil when it has none.
 	Public *PublicName
 	// Outcast says that this box was given up by the others, nil when it was not.

@@ -25,5 +25,6 @@ func machineNotes() []row {
 		{code: CodeWifi, weight: Note, find: findWifi},
 		{code: CodeWifiWeak, weight: Note, find: findWeakWifi},
 		{code: CodeCard, weight: Note, find: findCard},
+		{code: CodeNoteMended, weight: Note, find: findMendedNotes},
 	}
 }

@@ -192,7 +192,7 @@ const maxPast = 8 << 20 // bytes: some 100,000 copies
 
 // readPast reads what write wrote; without a file nothing is known.
 func readPast(path string) (p Past, err error) {
-	b, err := onefile.Read(path, maxPast)
+	b, err := onefile.Kept(path, maxPast)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
 	}
@@ -215,7 +215,7 @@ func (p Past) write(path string) error {
 	for k, c := range p.copies {
 		s.Copies = append(s.Copies, storedCopy{k.Shard, k.Replica, c.House, c.Had, c.Still})
 	}
-	if err := onefile.Replace(path, wire.MustMarshal(s)); err != nil {
+	if err := onefile.Keep(path, wire.MustMarshal(s)); err != nil {
 		return fmt.Errorf("how copies were: %w", err)
 	}
 	return nil

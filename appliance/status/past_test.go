@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redhen/provision/onefile"
 )
 
 // pass has a box look every hour, and returns what it remembers then.
@@ -119,7 +121,7 @@ func TestTheWatchRemembersAcrossARestart(t *testing.T) {
 	if b, _ := os.ReadFile(file); string(b) == string(was) {
 		t.Error("not written after an hour")
 	}
-	if err := os.WriteFile(file, was[:len(was)/2], 0o600); err != nil {
+	if err := onefile.Replace(file, was[:len(was)/2]); err != nil {
 		t.Fatal(err)
 	}
 	if got := start().past; len(got.copies) != 0 {

@@ -53,7 +53,9 @@ type Config struct {
 	Hardware func() Hardware
 	// CardProblems tells what on the card with settings cannot be used; nil: nothing.
 	CardProblems func() []Sentence
-	Wifi         func() Wifi // nil: there is none
+	// MendedNotes are the small files that had gone bad, and were put right at the start.
+	MendedNotes []string
+	Wifi        func() Wifi // nil: there is none
 	// Public tells of the circle's public name, nil when it has none; nil: it has none.
 	Public func() *PublicName
 	// Home tells whether this box was given up, which boxes that were ask to come home, and
@@ -182,6 +184,7 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	f.Now = w.cfg.Now()
 	f.Hardware = w.hardware(f.Now)
+	f.MendedNotes = w.cfg.MendedNotes
 	if w.cfg.CardProblems != nil {
 		f.CardProblems = w.cfg.CardProblems()
 	}

@@ -59,6 +59,7 @@ const (
 	CodeClockUnset   Code = "clock-unset"
 	CodeBetterDisk   Code = "better-disk"
 	CodeCard         Code = "card-settings"
+	CodeNoteMended   Code = "note-mended"
 	CodeWifi         Code = "wifi"
 	CodeWifiWeak     Code = "wifi-weak"
 )

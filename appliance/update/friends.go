@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -211,7 +212,9 @@ func (u *Updater) best(ctx context.Context, f Friends) (from ident.BoxID, best O
 	if err != nil || trial || f.Pinned() || now.Before(n.Postponed) {
 		return "", Offer{}, false
 	}
-	for _, box := range f.InReach() {
+	boxes := f.InReach()
+	for _, i := range rand.Perm(len(boxes)) { // not always the same one first: its file may have rotted
+		box := boxes[i]
 		o, err := exchange(ctx, f, box, ask{}, nil)
 		age := now.Sub(time.UnixMilli(o.Since))
 		if err != nil || o.Board != u.cfg.Running.Board || o.Number <= max(u.cfg.Running.Number, best.Number) || n.refuses(o.Number, now) || age < f.Canary && !f.needed() {

@@ -116,7 +116,7 @@ func (s shelf) read(name string, v any) error {
 	if s.dir == "" {
 		return fs.ErrNotExist
 	}
-	b, err := onefile.Read(s.path(name), 64<<10)
+	b, err := onefile.Kept(s.path(name), 64<<10)
 	if err != nil {
 		return err
 	}
@@ -134,5 +134,5 @@ func (s shelf) write(name string, v any) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
-	return onefile.Replace(s.path(name), b)
+	return onefile.Keep(s.path(name), b)
 }

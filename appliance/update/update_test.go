@@ -481,3 +481,18 @@ func TestWhatACutLeftGoes(t *testing.T) {
 		t.Error("it is still there")
 	}
 }
+
+// A friend whose file has rotted offers it all the same, and must not stand before the others for ever.
+func TestEveryFriendGetsATurn(t *testing.T) {
+	b, from := newBox(t), updated(t, 0)
+	from.InReach = func() []ident.BoxID { return []ident.BoxID{"one", "other"} }
+	from.Now = func() time.Time { return time.Now().Add(2 * Canary) }
+	asked := map[ident.BoxID]bool{}
+	for range 64 {
+		box, _, _ := b.best(t.Context(), from)
+		asked[box] = true
+	}
+	if len(asked) != 2 {
+		t.Errorf("it would fetch from %v alone", asked)
+	}
+}

@@ -109,10 +109,7 @@ func New(cfg Config) (*Desk, error) {
 	if cfg.Level == nil {
 		cfg.Level = func() uint64 { return 1 }
 	}
-	b, err := openBook(cfg.Dir)
-	if err != nil {
-		return nil, err
-	}
+	b := openBook(cfg.Dir, cfg.Logger)
 	d := &Desk{cfg: cfg, log: cfg.Logger, book: b, pending: map[ident.BoxID]*visit{}, outdated: map[string]*Outdated{}, changed: make(chan struct{})}
 	d.setDoor()
 	cfg.Host.Handle(Protocol, p2p.Anyone, d.serve)

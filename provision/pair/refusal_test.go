@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -325,21 +326,18 @@ func TestTicketsAreKeptWithoutTheirSecret(t *testing.T) {
 	})
 }
 
-func TestADamagedTicketFileIsAnError(t *testing.T) {
+func TestADamagedTicketFileIsBegunAnew(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "tickets"), []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openBook(dir); err == nil {
-		t.Error("no error")
+	if b := openBook(dir, slog.New(slog.DiscardHandler)); len(b.tickets) > 0 || b.put(stored{ID: "new"}, time.UnixMilli(0)) != nil {
+		t.Errorf("the book has %+v, or takes no ticket", b.tickets)
 	}
 }
 
 func TestOldTicketsAreForgotten(t *testing.T) {
-	b, err := openBook("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := openBook("", nil)
 	now := time.Now()
 	old := now.Add(-remember - time.Hour)
 	b.put(stored{ID: "old", Expires: old.UnixMilli()}, old)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -83,27 +84,29 @@ type book struct {
 	tickets map[string]stored
 }
 
-func openBook(dir string) (*book, error) {
+// openBook reads the tickets. Those that cannot be read are unknown from now on: people invite again.
+func openBook(dir string, log *slog.Logger) *book {
 	b := &book{tickets: map[string]stored{}}
 	if dir == "" {
-		return b, nil
+		return b
 	}
 	b.path = filepath.Join(dir, statedir.Tickets)
-	raw, err := onefile.Read(b.path, maxTicketFile)
+	raw, err := onefile.Kept(b.path, maxTicketFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return b, nil
+		return b
 	}
 	var all []stored
 	if err == nil {
 		err = wire.Unmarshal(raw, &all)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open tickets: %w", err)
+		log.Warn("tickets unreadable, begun anew", "err", err)
+		return b
 	}
 	for _, s := range all {
 		b.tickets[s.ID] = s
 	}
-	return b, nil
+	return b
 }
 
 // put keeps s on disk, or changes nothing.
@@ -115,7 +118,7 @@ func (b *book) put(s stored, now time.Time) error {
 		return fmt.Errorf("keep ticket: more than %d", maxTickets)
 	}
 	if b.path != "" {
-		if err := onefile.Replace(b.path, wire.MustMarshal(sorted(next))); err != nil {
+		if err := onefile.Keep(b.path, wire.MustMarshal(sorted(next))); err != nil {
 			return fmt.Errorf("keep ticket: %w", err)
 		}
 	}

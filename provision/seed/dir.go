@@ -79,7 +79,7 @@ type Path string
 var _ Store = Path("")
 
 // Load implements Store.
-func (p Path) Load() ([]byte, error) { return onefile.Read(string(p), 4*MaxFile) }
+func (p Path) Load() ([]byte, error) { return onefile.Kept(string(p), 4*MaxFile) }
 
 // Save implements Store.
-func (p Path) Save(content []byte) error { return onefile.Replace(string(p), content) }
+func (p Path) Save(content []byte) error { return onefile.Keep(string(p), content) }

@@ -13,7 +13,8 @@ type Kind struct {
 	Pattern string // of its path below the state directory, for path.Match
 	What    string
 	Life    Life
-	Passing bool // it is there while something is under way, and a start needs none of it
+	Note    Note
+	Passing bool // nothing is lost with it, and a start needs none
 }
 
 // Life says to what a file belongs.
@@ -23,6 +24,16 @@ type Life int
 const (
 	OfCircle   Life = iota // the box has it from its circle or its keeper; it goes when the box begins anew
 	OfComputer             // it stays when the box begins anew
+)
+
+// Note says whether a file is a note with a spare (package onefile), and what it means when it is missing.
+type Note int
+
+// The sorts of notes.
+const (
+	NoNote    Note = iota
+	Lasting        // it has one name, and nobody removes it within its life: if it is missing, it was lost
+	ForAWhile      // it may be missing at any time
 )
 
 // Kinds returns all kinds of files.
@@ -44,13 +55,13 @@ func Kinds() []Kind {
 		{Name: "branch", Pattern: shard + DotBranch, What: "a state that gave way, until what it has is home"},
 		{Name: "branch aside", Pattern: shard + DotBranch + aside, What: "a branch that was found damaged"},
 
-		{Name: "counts", Pattern: Shards + "/" + Counts, What: "where the logs of the other boxes were known to end"},
-		{Name: "used", Pattern: shard + DotUsed, What: "the highest replica number that the box gave up"},
+		{Name: "counts", Pattern: Shards + "/" + Counts, What: "where the logs of the other boxes were known to end", Note: ForAWhile},
+		{Name: "used", Pattern: shard + DotUsed, What: "the highest replica number that the box gave up", Note: ForAWhile},
 		{Name: "lost", Pattern: state + DotLost, What: "says that a replica's votes are lost"},
 		{Name: "reset", Pattern: state + DotReset, What: "the index at which a replica's log is about to begin anew"},
-		{Name: "era", Pattern: shard + DotEra, What: "an era that is about to begin"},
-		{Name: "way", Pattern: Shards + "/" + Way, What: "says that the box is giving way to another branch"},
-		{Name: "ended", Pattern: shard + DotEnded, What: "since when a space is known to be ended"},
+		{Name: "era", Pattern: shard + DotEra, What: "an era that is about to begin", Note: ForAWhile},
+		{Name: "way", Pattern: Shards + "/" + Way, What: "says that the box is giving way to another branch", Note: ForAWhile},
+		{Name: "ended", Pattern: shard + DotEnded, What: "since when a space is known to be ended", Note: ForAWhile},
 
 		{Name: "snapshot", Pattern: state + DotSnapshot + "*", What: "a state for another box to fetch", Passing: true},
 		{Name: "received", Pattern: state + DotReceived + "*", What: "a snapshot that is being fetched", Passing: true},
@@ -66,44 +77,44 @@ func Kinds() []Kind {
 		{Name: "chunk aside", Pattern: Chunks + "/" + BadChunks + "/*", What: "a chunk that was found damaged"},
 		{Name: "leases", Pattern: Chunks + "/" + Leases, What: "the chunks that are kept for writes under way"},
 		{Name: "condemned", Pattern: Chunks + "/" + Condemned, What: "since when nothing names a chunk"},
-		{Name: "running", Pattern: Running, What: "for how long the box has run in all"},
-		{Name: "scrub", Pattern: Scrub, What: "how far the scrub is, and what it found"},
+		{Name: "running", Pattern: Running, What: "for how long the box has run in all", Note: Lasting},
+		{Name: "scrub", Pattern: Scrub, What: "how far the scrub is, and what it found", Note: Lasting},
 
-		{Name: "members", Pattern: Members, What: "who the members were, for when the directory cannot be read"},
-		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached"},
-		{Name: "tickets", Pattern: Tickets, What: "the secrets of the invites that this box made"},
-		{Name: "copies", Pattern: Copies, What: "when each house had everything last"},
-		{Name: "pick", Pattern: Pick, What: "with which branch of the circle the keeper goes on"},
-		{Name: "drill", Pattern: Drill, What: "the report of the last fire drill"},
-		{Name: "relays", Pattern: Relays, What: "the rented relays that the keeper named, a line for each"},
-		{Name: "strangers", Pattern: Strangers, What: "whether strangers may help the boxes to find each other"},
-		{Name: "visitors", Pattern: Visitors, What: "whether this box serves visitors, or only passes them on"},
-		{Name: "wish", Pattern: Wish, What: "a free name that this box has asked for"},
+		{Name: "members", Pattern: Members, What: "who the members were, for when the directory cannot be read", Note: Lasting},
+		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached", Note: Lasting},
+		{Name: "tickets", Pattern: Tickets, What: "the secrets of the invites that this box made", Note: Lasting},
+		{Name: "copies", Pattern: Copies, What: "when each house had everything last", Note: Lasting},
+		{Name: "pick", Pattern: Pick, What: "with which branch of the circle the keeper goes on", Note: Lasting},
+		{Name: "drill", Pattern: Drill, What: "the report of the last fire drill", Note: Lasting},
+		{Name: "relays", Pattern: Relays, What: "the rented relays that the keeper named, a line for each", Note: Lasting},
+		{Name: "strangers", Pattern: Strangers, What: "whether strangers may help the boxes to find each other", Note: Lasting},
+		{Name: "visitors", Pattern: Visitors, What: "whether this box serves visitors, or only passes them on", Note: Lasting},
+		{Name: "wish", Pattern: Wish, What: "a free name that this box has asked for", Note: ForAWhile},
 
-		{Name: "seed", Pattern: Seed, What: "the settings of the card", Life: OfComputer},
+		{Name: "seed", Pattern: Seed, What: "the settings of the card", Life: OfComputer, Note: Lasting},
 		{Name: "anew", Pattern: Anew, What: "says that the box begins anew, until nothing of its circle is left", Life: OfComputer},
-		{Name: "installed", Pattern: Installed, What: "what an update installed, over the restart", Life: OfComputer},
+		{Name: "installed", Pattern: Installed, What: "what an update installed, over the restart", Life: OfComputer, Note: ForAWhile},
 		{Name: "release", Pattern: Updates + "/" + Release, What: "the last update file, for friends", Life: OfComputer},
-		{Name: "offer", Pattern: Updates + "/" + Offer, What: "which release that is", Life: OfComputer},
-		{Name: "update notes", Pattern: Updates + "/" + UpdateNotes, What: "which updates were put off, or did not do well", Life: OfComputer},
+		{Name: "offer", Pattern: Updates + "/" + Offer, What: "which release that is", Life: OfComputer, Note: Lasting},
+		{Name: "update notes", Pattern: Updates + "/" + UpdateNotes, What: "which updates were put off, or did not do well", Life: OfComputer, Note: Lasting},
 		{Name: "arriving", Pattern: Updates + "/" + Arriving + "*", What: "an update file that is coming in", Life: OfComputer, Passing: true},
 		{Name: "lock", Pattern: Lock, What: "held by the one program that runs on the directory", Life: OfComputer, Passing: true},
 		{Name: "socket", Pattern: Socket, What: "where commands reach the program", Life: OfComputer, Passing: true},
 
-		unfinished(OfCircle),
+		spare(OfCircle),
 	}
 }
 
-// unfinished is the kind of what will be a file of another kind, in that one's folder and life.
-func unfinished(l Life) Kind {
-	return Kind{Name: "unfinished", Pattern: "*" + DotNew, What: "a file that gets its name when it is whole", Life: l, Passing: true}
+// spare is the kind of what stands beside a file of another kind, in that one's life.
+func spare(l Life) Kind {
+	return Kind{Name: "spare", Pattern: "*" + DotNew, What: "the checked copy of a note, or a file that gets its name when it is whole", Life: l, Passing: true}
 }
 
 // KindOf returns the kind of the file with a path below the state directory, written with slashes.
 func KindOf(file string) (k Kind, known bool) {
 	if whole, is := strings.CutSuffix(file, DotNew); is {
 		if k, known = KindOf(whole); known {
-			k = unfinished(k.Life)
+			k = spare(k.Life)
 		}
 		return k, known
 	}
@@ -120,7 +131,7 @@ func KindOf(file string) (k Kind, known bool) {
 func (l Life) Tops() []string {
 	var tops []string
 	for _, k := range Kinds() {
-		if top, _, _ := strings.Cut(k.Pattern, "/"); k.Life == l && k != unfinished(l) && !slices.Contains(tops, top) {
+		if top, _, _ := strings.Cut(k.Pattern, "/"); k.Life == l && k != spare(l) && !slices.Contains(tops, top) {
 			tops = append(tops, top)
 		}
 	}

@@ -46,7 +46,8 @@ func openCondemned(cfg Config) (*condemned, error) {
 		return c, nil
 	}
 	if err != nil {
-		return nil, err
+		cfg.Logger.Warn("list of condemned chunks unreadable", "err", err)
+		return c, c.forget(err)
 	}
 	bad := 0
 	for rec := range leaseRecords(b) {

@@ -110,7 +110,7 @@ func openLeases(cfg Config) (leases, error) {
 	l := leases{fs: cfg.FS, name: path.Join(cfg.Dir, statedir.Leases), ends: map[Hash]int64{}, to: map[Hash]Holders{}}
 	b, err := readFile(l.fs, l.name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return leases{}, err
+		cfg.Logger.Warn("leases unreadable", "err", err) // what they kept still has the week of all garbage
 	}
 	bad := l.read(b)
 	if bad > 0 {

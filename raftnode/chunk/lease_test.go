@@ -6,8 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
+
+	"redhen/provision/statedir"
+	"redhen/raftnode/vfs"
 )
 
 // clock is a clock that a test turns by hand.
@@ -108,4 +112,25 @@ func FuzzParseLease(f *testing.F) {
 			t.Errorf("%x: another encoding of %v until %d", b, h, end)
 		}
 	})
+}
+
+// badSectors is a disk on which no list can be read.
+type badSectors struct{ vfs.OS }
+
+func (d badSectors) OpenFile(name string, flag int) (vfs.File, error) {
+	if base := filepath.Base(name); base == statedir.Leases || base == statedir.Condemned {
+		return nil, syscall.EIO
+	}
+	return d.OS.OpenFile(name, flag)
+}
+
+func TestListsThatCannotBeReadEndNoStart(t *testing.T) {
+	cfg := testConfig(t, t.TempDir())
+	cfg.FS = badSectors{}
+	s, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	mustLease(t, s, 1, mustPut(t, s, []byte("egg")))
 }

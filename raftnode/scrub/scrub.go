@@ -6,7 +6,6 @@ package scrub
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"log/slog"
@@ -107,7 +106,7 @@ type Scrubber struct {
 }
 
 // Open takes up where the file left off. A file that cannot be read begins anew.
-func Open(cfg Config) (*Scrubber, error) {
+func Open(cfg Config) *Scrubber {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -121,22 +120,17 @@ func Open(cfg Config) (*Scrubber, error) {
 		cfg.Fast = DefaultFast
 	}
 	s := &Scrubber{cfg: cfg, ask: make(chan struct{}, 1), change: make(chan struct{})}
-	b, err := onefile.Read(cfg.Path, maxFile)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case errors.Is(err, onefile.ErrTooLarge):
+	b, err := onefile.Kept(cfg.Path, maxFile)
+	if err == nil {
+		s.at, err = decodePosition(b)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		cfg.Logger.Warn("position of the scrub", "err", err)
-	case err != nil:
-		return nil, fmt.Errorf("position of the scrub: %w", err)
-	default:
-		if s.at, err = decodePosition(b); err != nil {
-			cfg.Logger.Warn("position of the scrub", "err", err)
-		}
 	}
 	if s.at.First == 0 {
 		s.at.First = cfg.Now().UnixMilli()
 	}
-	return s, nil
+	return s
 }
 
 func decodePosition(b []byte) (p position, err error) {
@@ -343,7 +337,7 @@ func (s *Scrubber) save() {
 	s.mu.Lock()
 	b := wire.MustMarshal(s.at)
 	s.mu.Unlock()
-	if err := onefile.Replace(s.cfg.Path, b); err != nil {
+	if err := onefile.Keep(s.cfg.Path, b); err != nil {
 		s.cfg.Logger.Warn("position of the scrub", "err", err) // some is read twice
 	}
 }

@@ -88,16 +88,12 @@ type bench struct {
 func start(t *testing.T, path string, s *shelf) *bench {
 	t.Helper()
 	b := &bench{t: t}
-	var err error
-	b.Scrubber, err = Open(Config{
+	b.Scrubber = Open(Config{
 		Path: path, Chunks: s, Logger: slog.New(slog.DiscardHandler),
 		Lists: func(context.Context) (int, int) { b.lists++; return 3, 1 },
 		Mend:  func(context.Context) int { b.mends++; return b.left },
 		Now:   func() time.Time { return time.Now().Add(time.Duration(b.skew.Load())) },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- b.Run(ctx) }()

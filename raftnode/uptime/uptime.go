@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"sync/atomic"
@@ -17,7 +16,8 @@ import (
 
 const (
 	step      = time.Minute
-	saveEvery = 10 * time.Minute // so much is lost when the power goes
+	saveEvery = 10 * time.Minute           // so much is lost when the power goes
+	longest   = 100 * 365 * 24 * time.Hour // that a box may have run
 )
 
 // Clock tells the running time. Its methods are safe for concurrent use.
@@ -29,19 +29,15 @@ type Clock struct {
 
 // Open takes the clock up where the file at path left it; without one, or with one
 // that is no clock, it begins at zero.
-func Open(path string, log *slog.Logger) (*Clock, error) {
+func Open(path string, log *slog.Logger) *Clock {
 	c := &Clock{path: path, log: log}
-	b, err := onefile.Read(path, 8)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, onefile.ErrTooLarge):
-		return c, nil
-	case err != nil:
-		return nil, fmt.Errorf("running time: %w", err)
+	b, err := onefile.Kept(path, 8)
+	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(longest.Milliseconds()) {
+		c.ms.Store(int64(binary.BigEndian.Uint64(b)))
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("running time unreadable, begun anew", "err", err) // whatever waits for it waits longer
 	}
-	if len(b) == 8 {
-		c.ms.Store(max(0, int64(binary.BigEndian.Uint64(b))))
-	}
-	return c, nil
+	return c
 }
 
 // Now returns the milliseconds that the box has run, in steps of a minute.
@@ -71,7 +67,7 @@ func (c *Clock) Run(ctx context.Context) error {
 }
 
 func (c *Clock) save() {
-	if err := onefile.Replace(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
+	if err := onefile.Keep(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
 		c.log.Warn("running time", "err", err) // some minutes are not counted
 	}
 }

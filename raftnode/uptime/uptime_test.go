@@ -12,11 +12,7 @@ import (
 
 func open(t *testing.T, path string) *Clock {
 	t.Helper()
-	c, err := Open(path, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return Open(path, slog.New(slog.DiscardHandler))
 }
 
 // runFor runs the clock for a time, and ends it as a planned stop does.
@@ -66,7 +62,7 @@ func TestAPowerCutCostsTenMinutes(t *testing.T) {
 // A file that is no clock begins anew: what waits for the clock waits longer.
 func TestNonsenseBeginsAnew(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "running")
-	for _, b := range [][]byte{nil, []byte("soon"), make([]byte, 100), {0xff, 0, 0, 0, 0, 0, 0, 0}} {
+	for _, b := range [][]byte{nil, []byte("soon"), make([]byte, 100), {0xff, 0, 0, 0, 0, 0, 0, 0}, {0, 1, 0, 0, 0, 0, 0, 0}} {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}

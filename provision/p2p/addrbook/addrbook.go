@@ -128,7 +128,7 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 		return nil, fmt.Errorf("open address book: %w", err)
 	}
 	b.path = filepath.Join(dir, statedir.Addresses)
-	raw, err := onefile.Read(b.path, MaxBytes)
+	raw, err := onefile.Kept(b.path, MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
 	}
@@ -347,7 +347,7 @@ func (b *Book) Save() error {
 		return nil
 	}
 	records, _ := b.Unsent(nil)
-	if err := onefile.Replace(b.path, wire.MustMarshal(records)); err != nil {
+	if err := onefile.Keep(b.path, wire.MustMarshal(records)); err != nil {
 		b.mu.Lock()
 		b.dirty = true // in a minute
 		b.mu.Unlock()

@@ -1,0 +1,116 @@
+package raftnode
+
+import (
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
+	"redhen/provision/wire"
+	"redhen/raftnode/kv"
+)
+
+// A note beside the states may be lost with its spare, or be back from another day. So a
+// start holds each against the states, which know better, before it acts on it.
+
+// openFound opens a replica that a start finds, and makes up for notes that it lacks.
+func (n *Node) openFound(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
+	r, err := openReplica(n, shard, id)
+	if err != nil {
+		return nil, err
+	}
+	if note, ok := r.unnotedEra(); ok {
+		defer r.end()
+		if err := n.carryOver(r, note); err != nil {
+			return nil, err
+		}
+		return openReplica(n, shard, note.New)
+	}
+	n.checkUsed(r)
+	return r, nil
+}
+
+// checkUsed makes the note of used numbers that of the replica which is here, unless it is known to be right.
+// One that is too low would let a replica vote twice; one that is too high would let none begin.
+func (n *Node) checkUsed(r *replica) {
+	path := n.numberPath(r.shard)
+	if _, ok := onefile.Checked(path, 8); ok && n.usedNumber(r.shard) >= r.id {
+		return
+	}
+	if err := onefile.Keep(path, binary.BigEndian.AppendUint64(nil, uint64(r.id))); err != nil {
+		n.log.Warn("note of used numbers", "shard", r.shard, "err", err) // a full disk: the next start tries again
+	}
+}
+
+// unnotedEra returns the note of an era which the state has entered while its name is still that of before.
+func (r *replica) unnotedEra() (eraNote, bool) {
+	m := r.members.Load()
+	id := m.replicaOf(r.n.cfg.Box)
+	return eraNote{Old: r.id, New: id, Era: m.era}, m.era > 0 && id > r.id && m.alone(id)
+}
+
+// wayToGo returns the note that this box gives way, if one stands and can be followed. Else it is done
+// already, or the box is still on its branch, and will give way anew.
+func (n *Node) wayToGo() (w way, ok bool) {
+	b, err := onefile.Kept(n.wayPath(), maxWay)
+	if errors.Is(err, fs.ErrNotExist) {
+		return w, false
+	}
+	if err == nil {
+		err = wire.Unmarshal(b, &w)
+	}
+	n.dropDamagedTheirs()
+	old := &replica{path: n.statePath(ident.CircleShard, w.Old)}
+	ok = err == nil && (fileThere(old.path) || fileThere(branchPath(old))) && n.theirsCount(w.New)
+	if !ok {
+		n.log.Warn("note of the way is not followed", "err", err)
+	}
+	return w, ok
+}
+
+// turnBack takes the box's own records of the circle up again, if giving way had put them aside and no others in their place.
+func (n *Node) turnBack() error {
+	if !fileThere(n.wayPath()) && !fileThere(n.theirsPath(ident.CircleShard)) {
+		return nil
+	}
+	circle := filepath.Join(n.cfg.Dir, statedir.Shards, ident.CircleShard.String()+"-*")
+	states, _ := filepath.Glob(circle + statedir.DotDB) // the patterns are good ones
+	branches, _ := filepath.Glob(circle + statedir.DotBranch)
+	if len(states) > 0 || len(branches) != 1 {
+		return nil
+	}
+	return onefile.Rename(branches[0], strings.TrimSuffix(branches[0], statedir.DotBranch)+statedir.DotDB)
+}
+
+// theirsCount reports whether fetched records of the circle are here that count this box under a number.
+func (n *Node) theirsCount(id ident.ReplicaID) (counted bool) {
+	if !fileThere(n.theirsPath(ident.CircleShard)) {
+		return false
+	}
+	err := n.withTheirs(ident.CircleShard, func(theirs *kv.Store) error {
+		return theirs.View(func(r kv.Reader) error {
+			p, _ := n.machine.View(r).Placement(ident.CircleShard)
+			counted = numberOf(p, n.cfg.Box) == id
+			return nil
+		})
+	})
+	return err == nil && counted
+}
+
+// dropDamagedTheirs removes fetched states that do not open. A space without one is compared later.
+func (n *Node) dropDamagedTheirs() {
+	files, _ := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs)) // the pattern is a good one
+	for _, path := range files {
+		theirs, err := kv.Open(path)
+		if err == nil {
+			err = theirs.Close()
+		}
+		if err != nil {
+			n.log.Warn("fetched state is given up", "err", errors.Join(err, onefile.Remove(path)))
+		}
+	}
+}
