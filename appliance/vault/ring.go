@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -96,6 +95,7 @@ func (k *keys) unwrap(n uint64, raw []byte) (secret [32]byte, err error) {
 // rings is what the directory says of secrets and boxes.
 type rings struct {
 	newest  uint64
+	older   []uint64 // there are some while the secret is being changed
 	ring    ring
 	version uint64 // of ring
 	keys    map[ident.BoxID]hpke.PublicKey
@@ -121,9 +121,10 @@ func (v *Vault) read() (s rings, err error) {
 		for _, name := range view.SealedNames(ringBelow) {
 			n, err := strconv.ParseUint(strings.TrimPrefix(name, ringBelow+"/"), 10, 64)
 			if err == nil {
-				s.newest = max(s.newest, n)
+				s.newest, s.older = max(s.newest, n), append(s.older, n)
 			}
 		}
+		s.older = slices.DeleteFunc(s.older, func(n uint64) bool { return n == s.newest })
 		if s.newest > 0 {
 			sealed, _ := view.Sealed(ringName(s.newest))
 			s.version = sealed.Version
@@ -272,41 +273,6 @@ func (v *Vault) handOn(ctx context.Context) error {
 	return err
 }
 
-// Rotate makes a new secret for the boxes of now, seals everything anew with it, and
-// forgets the old ones: whoever left with an old one can open nothing that comes.
-// What was sealed before, they may have read: that must change by itself.
-func (v *Vault) Rotate(ctx context.Context) error {
-	s, err := v.read()
-	if err != nil || s.newest == 0 {
-		return err
-	}
-	n := s.newest + 1
-	if err := v.begin(ctx, n); err != nil {
-		return err
-	}
-	secret, err := v.secret(n)
-	if err != nil {
-		return err
-	}
-	names, err := v.Names("")
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		value, err := v.Get(name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // removed meanwhile
-		}
-		if err != nil {
-			return err
-		}
-		if err := v.put(ctx, name, value, n, secret); err != nil {
-			return err
-		}
-	}
-	return v.command(ctx, directory.Command{DropSealed: &directory.DropSealed{Name: ringName(s.newest)}})
-}
-
 // used reports whether anybody has sealed anything: a circle that never did has no rings, and
 // its boxes tell no keys.
 func (v *Vault) used() bool {
@@ -314,12 +280,12 @@ func (v *Vault) used() bool {
 	return err == nil && s.newest > 0
 }
 
-// Run tells this box's key and hands the secret on to others, until ctx ends.
+// Run tells this box's key, hands the secret on to others and finishes its change, until ctx ends.
 func (v *Vault) Run(ctx context.Context) error {
 	for {
 		news := v.News()
 		if v.used() {
-			if err := errors.Join(v.tellKey(ctx), v.handOn(ctx)); err != nil && ctx.Err() == nil {
+			if err := errors.Join(v.tellKey(ctx), v.handOn(ctx), v.finish(ctx)); err != nil && ctx.Err() == nil {
 				v.cfg.Logger.Debug("secret not handed on", "err", err)
 			}
 		}

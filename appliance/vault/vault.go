@@ -35,6 +35,9 @@ var ErrLocked = errors.New("vault: this box has not been given the circle's secr
 // ErrRefused says that the circle did not take a value; the text has the code.
 var ErrRefused = errors.New("vault: the circle refused")
 
+// errChanged says that another box was faster.
+var errChanged = fmt.Errorf("%w: %s", ErrRefused, directory.Changed)
+
 // MaxValue is the size of the largest value, in bytes.
 const MaxValue = directory.MaxSealedValue - 128
 
@@ -99,6 +102,14 @@ func Of(account ident.AccountID, name string) string {
 // Get returns a value: fs.ErrNotExist when there is none, ErrLocked when this box
 // cannot open it yet.
 func (v *Vault) Get(name string) ([]byte, error) {
+	value, err := v.get(name)
+	if errors.Is(err, fs.ErrNotExist) { // its ring may have been dropped between the two looks
+		return v.get(name)
+	}
+	return value, err
+}
+
+func (v *Vault) get(name string) ([]byte, error) {
 	s, err := v.sealed(valuesBelow + name)
 	if err != nil {
 		return nil, err
@@ -145,14 +156,45 @@ func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
 	if len(value) > MaxValue {
 		return fmt.Errorf("vault: %s: %d bytes: %w", name, len(value), wire.ErrTooLarge)
 	}
+	return untilUnchanged(ctx, func() error { return v.putNewest(ctx, name, value) })
+}
+
+// putNewest seals a value with the newest ring; errChanged when that is another one afterwards.
+func (v *Vault) putNewest(ctx context.Context, name string, value []byte) error {
+	old, err := v.sealed(valuesBelow + name) // before the ring: a newer one changes the value, too
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	ring, secret, err := v.newest(ctx)
 	if err != nil {
 		return err
 	}
-	return v.put(ctx, name, value, ring, secret)
+	if err := v.put(ctx, name, value, ring, secret, old.Version); err != nil {
+		return err
+	}
+	s, err := v.read()
+	if err == nil && s.newest != ring {
+		return errChanged
+	}
+	return err
 }
 
-func (v *Vault) put(ctx context.Context, name string, value []byte, ring uint64, secret [32]byte) error {
+// untilUnchanged tries again while other boxes are faster, and gives this one time to hear of them.
+func untilUnchanged(ctx context.Context, try func() error) error {
+	for wait := 10 * time.Millisecond; ; wait *= 2 {
+		if err := try(); !errors.Is(err, errChanged) || wait > 10*time.Second {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(wait):
+		}
+	}
+}
+
+// put takes the place of one version of a value; zero: of none.
+func (v *Vault) put(ctx context.Context, name string, value []byte, ring uint64, secret [32]byte, version uint64) error {
 	aead, err := chacha20poly1305.NewX(secret[:])
 	if err != nil {
 		return fmt.Errorf("vault: %w", err)
@@ -160,7 +202,7 @@ func (v *Vault) put(ctx context.Context, name string, value []byte, ring uint64,
 	b := box{Ring: ring, Nonce: make([]byte, aead.NonceSize())}
 	rand.Read(b.Nonce) // never fails (crypto/rand, Go 1.24)
 	b.Text = aead.Seal(nil, b.Nonce, value, []byte(name))
-	return v.command(ctx, directory.Command{PutSealed: &directory.PutSealed{Name: valuesBelow + name, Value: wire.MustMarshal(b)}})
+	return v.command(ctx, directory.Command{PutSealed: &directory.PutSealed{Name: valuesBelow + name, Value: wire.MustMarshal(b), Only: true, If: version}})
 }
 
 // Delete removes a value and all below it; it is no error when there is none.
@@ -194,6 +236,9 @@ func (v *Vault) News() <-chan struct{} { return v.cfg.Node.News() }
 
 func (v *Vault) command(ctx context.Context, c directory.Command) error {
 	out, err := v.cfg.Node.Command(ctx, c)
+	if err == nil && out.Code == directory.Changed {
+		return errChanged
+	}
 	if err == nil && out.Code != directory.Done {
 		err = fmt.Errorf("%w: %s", ErrRefused, out.Code)
 	}
