@@ -12,7 +12,13 @@ import (
 // Command has the circle decide something. Its ID, By and Time are set here when
 // they are zero. The outcome is in this box's own state when it returns. ErrOldBox:
 // the command needs a higher level than the circle has, and was not proposed.
+// Where ctx has no deadline, ErrApart or ErrLate comes after half a minute.
 func (n *Node) Command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
+	if _, limited := ctx.Deadline(); !limited {
+		var end context.CancelFunc
+		ctx, end = context.WithTimeout(ctx, offerFor)
+		defer end()
+	}
 	if c.ID == ([16]byte{}) {
 		rand.Read(c.ID[:])
 	}

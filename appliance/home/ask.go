@@ -15,6 +15,9 @@ import (
 // admission after it.
 const maxRounds = 64
 
+// tryFor bounds one try at one box, with all that it fetches: another box may know the way.
+const tryFor = 5 * time.Minute
+
 var (
 	errForked  = errors.New("the circle has parted: both sides went on without each other")
 	errStolen  = errors.New("this box was marked as stolen")
@@ -51,6 +54,8 @@ func (h *Home) lookAround(ctx context.Context) error {
 
 // ask hears the news of one box, and goes home if it is there.
 func (h *Home) ask(ctx context.Context, box ident.BoxID, mine *roster.State) error {
+	ctx, end := context.WithTimeout(ctx, tryFor)
+	defer end()
 	then, admit, giveWay := mine, []byte(nil), false
 	for range maxRounds {
 		r, err := h.exchange(ctx, box, call{Circle: mine.Circle(), Len: then.Len(), Head: then.Head(), Admit: admit, Pick: h.picked()})

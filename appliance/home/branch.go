@@ -162,7 +162,7 @@ func (h *Home) visit(ctx context.Context) error {
 	}
 	last := error(nil)
 	for _, b := range mine.Boxes() {
-		if b.Status != roster.StatusGone || h.cfg.Host.Visit(ctx, b.ID) != nil {
+		if b.Status != roster.StatusGone || !h.finds(ctx, b.ID) {
 			continue
 		}
 		if err := h.ask(ctx, b.ID, mine); err != nil && !errors.Is(err, errNoNews) {
@@ -170,6 +170,13 @@ func (h *Home) visit(ctx context.Context) error {
 		}
 	}
 	return last
+}
+
+// finds reports whether a box that left is in reach.
+func (h *Home) finds(ctx context.Context, box ident.BoxID) bool {
+	ctx, end := context.WithTimeout(ctx, tryFor)
+	defer end()
+	return h.cfg.Host.Visit(ctx, box) == nil
 }
 
 // otherSide finds where the chains parted, and verifies the other one.

@@ -111,9 +111,11 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 	if r.Replica == 0 && len(r.News) == 0 && len(c.Admit) > 0 {
 		r.Waiting, r.TooOld = true, tooOld && c.Reads > 0
 		if err = h.noteReturn(from, c.Admit, reads, tooOld); err == nil && !tooOld && h.mayReturn() {
-			ctx, end := context.WithTimeout(context.Background(), callFor)
+			ctx, end := context.WithTimeout(context.Background(), callFor/2) // who asks is still to hear that it waits
 			defer end()
-			err = h.LetIn(ctx, from)
+			if err := h.LetIn(ctx, from); err != nil {
+				h.log.Debug("not let in yet", "box", from.Short(), "err", err)
+			}
 		}
 	}
 	return r, err
