@@ -49,6 +49,7 @@ func (n *Node) openCare() {
 		Full: func() bool { return errors.Is(n.cfg.Chunks.Spare(0), chunk.ErrFull) },
 	})
 	n.cfg.Net.Handle(serviceRelied, n.whenRunning(n.serveRelied))
+	n.cfg.Net.Handle(serviceFree, n.whenRunning(n.serveFree))
 	n.cfg.Net.Handle(serviceRoom, n.whenRunning(n.serveRoom))
 	n.cfg.Net.Handle(serviceWeigh, n.whenRunning(n.serveWeigh))
 }

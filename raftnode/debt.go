@@ -231,6 +231,9 @@ func (d *debt) fetch(ctx context.Context, o owed) error {
 	if o.old && n.room.promised() {
 		return chunk.ErrFull
 	}
+	if o.old && n.lacksRoomFor(o.content) { // else it would cross the line again and again
+		return chunk.ErrFull
+	}
 	from := n.sources(d.rep.shard, o.holders)
 	if o.content.Depth > 0 { // first those that list the others
 		if err := n.bring(ctx, from, o.content.Chunks); err != nil {
@@ -250,6 +253,11 @@ func (d *debt) fetch(ctx context.Context, o owed) error {
 		}
 	}
 	return n.bring(ctx, from, batch)
+}
+
+// lacksRoomFor reports whether a content is not here, and no more of it fits.
+func (n *Node) lacksRoomFor(c manifest.Content) bool {
+	return n.cfg.Chunks.Lacks(min(c.Size, chunk.Size)) > 0 && !(n.hasAll(c.Chunks) && n.hasBytes(&c))
 }
 
 // bring fetches the chunks of a list that are not here.

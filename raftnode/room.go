@@ -47,6 +47,7 @@ type room struct {
 	wanted   chan struct{}             // see clearSoon
 	made     atomic.Pointer[time.Time] // when a write found room last
 	missed   atomic.Bool               // the last survey had no answer of a box that could give one
+	small    atomic.Int64              // bytes that were taken of smallGrace
 	untold   untold
 }
 
@@ -101,6 +102,9 @@ func (n *Node) makeRoom(ctx context.Context, author ident.AccountID, want need) 
 	}
 	return true, n.clearAway(ctx, want.step)
 }
+
+// noRoom is the error of a full disk on which none could be made.
+func (n *Node) noRoom(full, why error) error { return fmt.Errorf("%w: %w", full, n.whyNoRoom(why)) }
 
 // whyNoRoom turns an error of makeRoom into what people can do something about.
 func (n *Node) whyNoRoom(err error) error {
@@ -159,7 +163,10 @@ func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
 // askForRoom returns what must go for a majority of the voters to have room.
 func (s *Space) askForRoom(ctx context.Context, call roomCall) (rows []leaving, err error) {
 	m := s.membership()
-	holders := m.replicasOf(s.n.cfg.Box)
+	var holders []ident.ReplicaID
+	if s.n.hasBytes(&call.Content) {
+		holders = m.replicasOf(s.n.cfg.Box)
+	}
 	chosen := map[leaving]bool{}
 	for _, o := range s.n.roomOffers(ctx, s.pushOrder(m), call) {
 		for _, row := range o.rows {

@@ -227,9 +227,9 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
 	}
 	if damaged || s.n.replica(s.id) != nil {
-		if err := s.n.cfg.Chunks.PutNamed(h, b); err != nil {
+		if err := s.n.cfg.Chunks.PutNamed(h, b); err != nil && !errors.Is(err, chunk.ErrFull) {
 			s.n.log.Warn("mend chunk", "chunk", h, "err", err)
-		} else if damaged {
+		} else if err == nil && damaged {
 			s.n.mended(s.id, mends{chunks: 1})
 		}
 	}

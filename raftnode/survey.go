@@ -157,11 +157,14 @@ func (n *Node) holdsJust(ctx context.Context, reps map[ident.ShardID]*replica) e
 }
 
 // canAsk reports whether a box has the services of level 2, and may be in reach.
-func (n *Node) canAsk(box ident.BoxID) bool {
+func (n *Node) canAsk(box ident.BoxID) bool { return n.mayBeThere(box) && n.levelOf(box) >= 2 }
+
+// mayBeThere reports whether a box was heard lately, or could not be yet.
+func (n *Node) mayBeThere(box ident.BoxID) bool {
 	n.mu.Lock()
 	last := n.heard[box]
 	n.mu.Unlock()
-	return min(n.now().Sub(last), n.now().Sub(n.opened)) < apartAfter && n.levelOf(box) >= 2
+	return min(n.now().Sub(last), n.now().Sub(n.opened)) < apartAfter
 }
 
 // askRelied tells what is on its way at the other boxes, and returns those that did not say.

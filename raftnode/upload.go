@@ -35,26 +35,32 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // houses that vote. Memory is bounded, whatever the size. The content waits for
 // a Write as long as ctx lasts, but no longer than garbage does.
 //
-// On a full disk garbage goes, and then what the author has removed; none of that when size,
+// What has no room here goes to the other voters, if a majority has room. Else
+// garbage goes, and then what the author has removed; none of that when size,
 // the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrFull,
 // with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold.
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
-	u := &upload{n: s.n, author: author, size: size, body: r, ahead: s.n.pushAhead(s.id), puts: semaphore.NewWeighted(manifest.InFlight)}
+	u := &upload{n: s.n, past: passage{s: s}, author: author, size: size, body: r, ahead: s.n.pushAhead(s.id), puts: semaphore.NewWeighted(manifest.InFlight)}
 	defer u.ahead.stop()
 	pins := &s.n.care.uploads
 	pins.begin(u)
 	c, err := manifest.Build(ctx, u, u.put)
 	if err == nil && len(c.Chunks) == 0 && !u.broke {
 		u.size = c.Size
-		err = u.withRoom(ctx, c.Size, func() error { return s.n.cfg.Chunks.Spare(0) })
+		err = u.withRoom(ctx, c.Size, func() error { return s.n.cfg.Chunks.Spare(0) }, func() bool { return s.takesSmall(ctx, c.Size) })
+	}
+	passed := len(u.past.hs) > 0
+	if err == nil && passed && !u.broke {
+		err = u.gather(ctx, c)
 	}
 	if err != nil || u.broke || len(c.Chunks) == 0 {
 		pins.end(u)
 	} else {
 		pins.await(ctx, u, c, cmp.Or(s.n.cfg.GarbageAfter, garbage.DefaultGrace))
 	}
-	if u.noRoom != nil && u.stored.Load() > 0 {
-		s.n.clearSoon() // it has filled the disk
+	if u.noRoom != nil && u.stored.Load() > 0 || passed && (err != nil || u.broke) { // it has filled disks
+		s.n.clearSoon()
+		s.clearOthers()
 	}
 	if u.went && errors.Is(err, chunk.ErrFull) {
 		err = fmt.Errorf("%w: %w", ErrTooLittle, err)
@@ -73,9 +79,10 @@ type upload struct {
 	body   io.Reader
 	broke  bool // the body did
 	ahead  *ahead
+	past   passage
 
 	puts   *semaphore.Weighted // one for each chunk that is being stored, all while room is made
-	stored atomic.Int64        // bytes
+	stored atomic.Int64        // bytes that are here
 	made   int64               // bytes of room that it has asked for; guarded by puts
 	went   bool                // removed files did for it; guarded by puts
 	noRoom error               // why it gets no more; guarded by puts
@@ -107,12 +114,40 @@ func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 		u.stored.Add(int64(len(b)))
 		u.ahead.add(h)
 		return nil
+	}, func() bool {
+		h = chunk.Sum(b)
+		u.n.care.uploads.add(u, h) // first: the others keep what this box says that it relies on
+		return u.past.pass(ctx, h, b, max(int64(len(b)), u.size-u.stored.Load()))
 	})
 	return h, err
 }
 
-// withRoom stores n bytes, and makes room for them when there is none.
-func (u *upload) withRoom(ctx context.Context, n int64, store func() error) error {
+// gather ends an upload of which chunks went past this box: a majority gets the others, too.
+// Where that cannot be any more, all must find room here.
+func (u *upload) gather(ctx context.Context, c manifest.Content) error {
+	s := u.past.s
+	u.ahead.stop()
+	if u.past.to != nil {
+		if _, err := s.spread(ctx, &c); err == nil {
+			return nil
+		}
+	}
+	passed := u.past.hs
+	u.past.to, u.past.hs, u.size = nil, nil, c.Size
+	for _, h := range passed {
+		b, err := s.get(ctx, h)
+		if err != nil {
+			return u.n.noRoom(chunk.ErrFull, err)
+		}
+		if _, err := u.put(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withRoom stores n bytes, and makes room for them when there is none, unless other houses take them.
+func (u *upload) withRoom(ctx context.Context, n int64, store func() error, elsewhere func() bool) error {
 	if err := u.puts.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -120,6 +155,9 @@ func (u *upload) withRoom(ctx context.Context, n int64, store func() error) erro
 	u.puts.Release(1)
 	if !errors.Is(err, chunk.ErrFull) {
 		return err
+	}
+	if elsewhere() {
+		return nil
 	}
 	if err := u.puts.Acquire(ctx, manifest.InFlight); err != nil {
 		return err
@@ -131,7 +169,7 @@ func (u *upload) withRoom(ctx context.Context, n int64, store func() error) erro
 		}
 		went, why := u.n.makeRoom(ctx, u.author, u.needs(n))
 		if u.went = u.went || went; why != nil {
-			u.noRoom = fmt.Errorf("%w: %w", err, u.n.whyNoRoom(why))
+			u.noRoom = u.n.noRoom(err, why)
 		} else if try > 0 {
 			pause(ctx, retryMin)
 		}
@@ -140,9 +178,9 @@ func (u *upload) withRoom(ctx context.Context, n int64, store func() error) erro
 }
 
 // needs says how much room is asked for when n bytes find none. The steps grow by an eighth: each costs
-// a look at all that the box keeps.
+// a look at all that the box keeps. What went past the box has to fit, too.
 func (u *upload) needs(n int64) need {
-	want := need{step: max(n, u.made/8), all: n}
+	want := need{step: max(n, u.made/8), all: n + u.past.bytes()}
 	if rest := u.size - u.stored.Load(); rest >= n {
 		want = need{step: min(rest, max(roomStep, want.step)), all: rest}
 	}
@@ -181,6 +219,18 @@ func (u *uploads) await(ctx context.Context, one *upload, c manifest.Content, at
 	over := time.AfterFunc(atMost, func() { u.end(one) })
 	stop := context.AfterFunc(ctx, func() { over.Reset(nameWithin) })
 	one.content, one.body, one.stop = &c, nil, func() { stop(); over.Stop() }
+}
+
+// passed reports whether a content waits of which chunks are at other boxes alone.
+func (u *uploads) passed(c *manifest.Content) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for one := range u.held {
+		if c != nil && one.content != nil && len(one.past.hs) > 0 && one.content.Equal(*c) {
+			return true
+		}
+	}
+	return false
 }
 
 // named ends the waiting of a content: a write has it now.

@@ -55,7 +55,8 @@ func newPending(w catalog.Write, journaled bool) *pending {
 // (chunk.ErrFull). kept is the number of houses that have it on
 // disk; 1 means that it is kept here and on its way. With insist of 2 or more it
 // returns ErrNeedsHouse instead of an answer from one house. ErrOldBox refuses a kind
-// of op that the circle does not read yet.
+// of op that the circle does not read yet. Bytes that went past a full disk are not kept
+// here: their write is committed, or ErrLate.
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (out catalog.Outcome, kept int, err error) {
 	if s.n.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
@@ -63,7 +64,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if insist > 1 && (s.apart() || s.membership().keptIn(s.n.houseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
-	p, err := s.accept(author, op, insist > 1)
+	p, err := s.accept(author, op, insist > 1 || s.n.care.uploads.passed(op.Content))
 	if err != nil {
 		return out, 0, err
 	}
@@ -78,7 +79,8 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	defer late.Stop()
 	look := time.NewTicker(answerAfter / 20)
 	defer look.Stop()
-	for waiting := !s.apart(); waiting; {
+	passed := p.insists && insist < 2 // an election is worth waiting for
+	for waiting := passed || !s.apart(); waiting; {
 		select {
 		case <-p.done:
 			if insist > p.res.kept {
@@ -88,7 +90,7 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 		case <-late.C:
 			waiting = false
 		case <-look.C:
-			waiting = !s.apart()
+			waiting = passed || !s.apart()
 		case <-ctx.Done():
 			waiting = false
 		case <-s.n.life.Done():
@@ -100,6 +102,8 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	switch {
 	case err != nil:
 		return out, 0, fmt.Errorf("keep write: %w", err)
+	case passed:
+		return out, 0, ErrLate
 	case ctx.Err() != nil:
 		return out, 1, ctx.Err()
 	case insist > 1:
@@ -491,9 +495,12 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 		for len(to) > 0 && (c.Size <= pushToAll || !m.heldByMajority(slices.Concat(holders, sending))) {
 			box := to[0]
 			to, sending = to[1:], append(sending, m.replicasOf(box)...)
-			s.n.spawn(func(context.Context) { results <- pushed{box, s.n.exchange.Push(ctx, box, hs)} })
+			s.n.spawn(func(context.Context) { results <- pushed{box, s.n.exchange.PushFrom(ctx, box, hs, s.get)} })
 		}
 		if len(sending) == 0 {
+			if len(holders) > 0 && !s.n.lacksRoomFor(*c) { // at the next try this box may be the one that is missing
+				_ = s.n.bring(ctx, s.n.sources(s.id, boxesOf(&m, holders)), hs)
+			}
 			return nil, last
 		}
 		p := <-results

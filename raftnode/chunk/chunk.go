@@ -204,6 +204,12 @@ func (s *Store) Lacks(n int64) int64 {
 	return max(0, min(n, math.MaxInt64-s.cfg.Reserve)+s.cfg.Reserve-free)
 }
 
+// Free returns for how many more bytes there is room; very many when that is not known.
+func (s *Store) Free() int64 {
+	const many = math.MaxInt64 / 2
+	return max(0, many-s.Lacks(many))
+}
+
 // book returns ErrFull, or keeps room for n bytes until done is called. Near the end of the
 // room one chunk is written at a time: else each would count on the same bytes.
 func (s *Store) book(n int64) (done func(), err error) {

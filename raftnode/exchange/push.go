@@ -86,10 +86,18 @@ func clean(err error) error {
 // arrived before an error need not be sent again by the next Push. ErrFull and
 // ErrRefused are the other box's; chunk.ErrMissing and chunk.ErrDamaged are of our own chunks.
 func (x *Exchange) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {
+	return x.PushFrom(ctx, to, hs, func(_ context.Context, h chunk.Hash) ([]byte, error) { return x.cfg.Chunks.Get(h) })
+}
+
+// Source gives the bytes of a chunk.
+type Source func(context.Context, chunk.Hash) ([]byte, error)
+
+// PushFrom is Push of chunks that need not be on the disk here.
+func (x *Exchange) PushFrom(ctx context.Context, to ident.BoxID, hs []chunk.Hash, get Source) error {
 	hs = slices.Clone(hs)
 	slices.SortFunc(hs, chunk.Hash.Compare)
 	for part := range slices.Chunk(slices.Compact(hs), batch) {
-		if err := x.pushPart(ctx, to, part); err != nil {
+		if err := x.pushPart(ctx, to, part, get); err != nil {
 			return fmt.Errorf("push to %s: %w", to.Short(), err)
 		}
 	}
@@ -97,7 +105,7 @@ func (x *Exchange) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) er
 }
 
 // pushPart pushes at most batch chunks, resuming after a broken stream.
-func (x *Exchange) pushPart(ctx context.Context, to ident.BoxID, owed []chunk.Hash) error {
+func (x *Exchange) pushPart(ctx context.Context, to ident.BoxID, owed []chunk.Hash, get Source) error {
 	return x.patiently(ctx, func() (bool, error) {
 		before := len(owed)
 		have, err := x.ask(ctx, to, owed)
@@ -110,14 +118,14 @@ func (x *Exchange) pushPart(ctx context.Context, to ident.BoxID, owed []chunk.Ha
 				missing = append(missing, h)
 			}
 		}
-		owed, err = x.put(ctx, to, missing)
+		owed, err = x.put(ctx, to, missing, get)
 		return len(owed) < before, err
 	})
 }
 
 // put sends chunks over one stream and returns those that were not confirmed.
 // Invariant: a chunk leaves the list only by the other side's codeDone for it.
-func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash) ([]chunk.Hash, error) {
+func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, get Source) ([]chunk.Hash, error) {
 	if len(owed) == 0 {
 		return nil, nil
 	}
@@ -132,7 +140,7 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash) (
 		defer close(stop)
 		ended <- p.listen(len(owed))
 	}()
-	err = p.send(x.cfg.Chunks, owed, stop)
+	err = p.send(ctx, get, owed, stop)
 	if _, own := errors.AsType[final](err); own {
 		f.s.Reset()
 		<-ended
@@ -156,14 +164,14 @@ type putting struct {
 
 // send sends the chunks, never more than window ahead of the answers. Its error
 // is final when a chunk of our own is the trouble.
-func (p *putting) send(chunks Chunks, hs []chunk.Hash, stop <-chan struct{}) error {
+func (p *putting) send(ctx context.Context, get Source, hs []chunk.Hash, stop <-chan struct{}) error {
 	for _, h := range hs {
 		select {
 		case p.room <- struct{}{}:
 		case <-stop:
 			return nil
 		}
-		b, err := chunks.Get(h)
+		b, err := get(ctx, h)
 		if err != nil {
 			return final{err}
 		}
