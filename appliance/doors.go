@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/dav"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/lan"
+	"redhen/appliance/linger"
 	"redhen/appliance/passkey"
 	"redhen/appliance/tongue"
 	"redhen/appliance/web"
@@ -147,7 +148,7 @@ func (a *Appliance) serveDoor(ctx context.Context, l net.Listener, h http.Handle
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end() // requests that outlive lastAnswers are broken off
 	srv := &http.Server{
-		Handler:           h,
+		Handler:           linger.Handler(h),
 		ReadHeaderTimeout: headerPatience,
 		IdleTimeout:       idlePatience,
 		MaxHeaderBytes:    maxHeader,

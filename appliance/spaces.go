@@ -61,7 +61,8 @@ func (s spaces) view(name string, may func(directory.Space) bool) (fs *space.FS,
 			return space.ErrNotFound
 		}
 		files := s.node.Space(sp.ID)
-		fs = space.New(space.Config{Store: store{files, sp.Owner}, Account: sp.Owner, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)})
+		st := store{files, sp.Owner}
+		fs = space.New(space.Config{Store: st, Fits: st.fits, Account: sp.Owner, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)})
 		return nil
 	})
 	return fs, err
@@ -79,7 +80,11 @@ func (s spaces) usage(files *raftnode.Space) func(context.Context) (space.Usage,
 		if err != nil {
 			return space.Usage{}, fmt.Errorf("room of the disk: %w", err)
 		}
-		return space.Usage{Used: stats.Bytes, Available: max(0, free-status.ReserveBytes), Known: true}, nil
+		available := max(0, free-status.ReserveBytes)
+		if free < status.FullBytes { // some programs do not try what seems not to fit
+			available = max(available, files.FreeElsewhere(ctx))
+		}
+		return space.Usage{Used: stats.Bytes, Available: available, Known: true}, nil
 	}
 }
 
@@ -106,18 +111,27 @@ type store struct {
 
 var _ space.Store = store{}
 
-// Upload stores bytes here.
+// Upload stores bytes.
 func (s store) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	c, err := s.UploadFor(ctx, s.author, r, space.Expected(r))
+	return c, whyFull(err)
+}
+
+func (s store) fits(ctx context.Context, size int64) error {
+	return whyFull(s.Fits(ctx, s.author, size))
+}
+
+// whyFull is known for an error of an upload.
+func whyFull(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrTooLittle):
-		return c, fmt.Errorf("%w: %w", space.ErrFullStill, err)
+		return fmt.Errorf("%w: %w", space.ErrFullStill, err)
 	case errors.Is(err, raftnode.ErrOldBox):
-		return c, fmt.Errorf("%w: %w", space.ErrFullOldBox, err)
+		return fmt.Errorf("%w: %w", space.ErrFullOldBox, err)
 	case errors.Is(err, raftnode.ErrRoomLater):
-		return c, fmt.Errorf("%w: %w", space.ErrFullForNow, err)
+		return fmt.Errorf("%w: %w", space.ErrFullForNow, err)
 	}
-	return c, known(err)
+	return known(err)
 }
 
 // Weigh says what ends with removed files.

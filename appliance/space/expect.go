@@ -1,6 +1,17 @@
 package space
 
-import "io"
+import (
+	"context"
+	"io"
+)
+
+// Fits returns ErrFull when an upload of so many bytes need not begin.
+func (f *FS) Fits(ctx context.Context, size int64) error {
+	if f.cfg.Fits == nil {
+		return nil
+	}
+	return f.cfg.Fits(ctx, size)
+}
 
 // Expect returns r with word of about how many bytes it will give. On a full disk
 // nothing is removed for good for more than can fit.

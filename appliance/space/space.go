@@ -44,7 +44,7 @@ type History interface {
 type Store interface {
 	Names
 	History
-	// Upload stores the bytes of r durably here, in bounded memory.
+	// Upload stores the bytes of r durably, here or else in other houses, in bounded memory.
 	Upload(ctx context.Context, r io.Reader) (manifest.Content, error)
 	// Open reads a content, from here or from where its bytes are.
 	Open(ctx context.Context, c manifest.Content) *manifest.Reader
@@ -73,6 +73,8 @@ type Config struct {
 	Account ident.AccountID
 	// ReadOnly refuses every write with ErrReadOnly.
 	ReadOnly bool
+	// Fits returns ErrFull when so many bytes cannot find room; nil means that it shows when they come.
+	Fits func(ctx context.Context, size int64) error
 	// Usage counts; nil means that it is not known.
 	Usage func(ctx context.Context) (Usage, error)
 	// Began is the date of the top folder.

@@ -192,6 +192,9 @@ func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (An
 	if err := f.condition(ctx, s, opt, &op); err != nil {
 		return Answer{}, err
 	}
+	if err := f.Fits(ctx, max(opt.Size, Expected(r))); err != nil {
+		return Answer{}, err
+	}
 	c, err := f.upload(ctx, r, opt.Size)
 	if err != nil {
 		return Answer{}, err

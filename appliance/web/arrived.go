@@ -26,6 +26,9 @@ type uploaded struct {
 
 // upload stores the files of a form in a folder, as they arrive.
 func (p place) upload() error {
+	if err := p.fs.Fits(p.R.Context(), p.R.ContentLength); err != nil {
+		return err
+	}
 	body := &formBody{p.R.Body, p.R.ContentLength}
 	p.R.Body = body
 	mr, err := p.R.MultipartReader()

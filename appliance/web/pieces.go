@@ -110,6 +110,9 @@ func (q *request) beginUpload() error {
 	}
 	life := context.WithoutCancel(q.R.Context()) // until Run ends
 	id, at, err := q.uploads.Begin(life, f, a)
+	if err == nil {
+		err = p.fs.Fits(q.R.Context(), size-at)
+	}
 	return q.pieceState(id, upload.State{At: at}, err)
 }
 
