@@ -20,6 +20,7 @@ type Brief struct {
 	// Elsewhere names what other houses in reach have completely, Doubtful what none has.
 	Elsewhere []string
 	Doubtful  []string
+	only      []string // of those: no other house in reach has any of it
 	// Place is the box with its house, or the house where that has the same name.
 	Place string
 	// Known and Lost say the same in sentences.
@@ -78,6 +79,9 @@ func (r Report) Dark(w *words.Words) (list []Brief) {
 // tell puts it into sentences.
 func (b *Brief) tell(w *words.Words, r Report) {
 	b.Elsewhere = []string{}
+	for _, sp := range r.onlyAt(b.House) {
+		b.only, b.Doubtful = append(b.only, sp.Title), append(b.Doubtful, sp.Title)
+	}
 	for _, sp := range r.Spaces {
 		if slices.ContainsFunc(sp.Houses, func(h string) bool { return h != b.House }) {
 			b.Elsewhere = append(b.Elsewhere, sp.Title)
@@ -99,9 +103,20 @@ func (b *Brief) tell(w *words.Words, r Report) {
 }
 
 // doubt is a sentence about what no other house in reach has, empty where all is elsewhere.
-func (b Brief) doubt(w *words.Words) string {
-	if len(b.Doubtful) == 0 {
-		return ""
+func (b Brief) doubt(w *words.Words) (text string) {
+	if rest := without(b.Doubtful, b.only); len(rest) > 0 {
+		text = " " + w.Say("brief.doubtful", "spaces", strings.Join(rest, ", "))
 	}
-	return " " + w.Say("brief.doubtful", "spaces", strings.Join(b.Doubtful, ", "))
+	if len(b.only) > 0 {
+		text += " " + w.Say("brief.only", "house", b.House, "spaces", w.List(b.only))
+	}
+	return text
+}
+
+// onlyAt returns the spaces that a house keeps, and no box in reach.
+func (r Report) onlyAt(house string) []Space {
+	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
+		h := r.hosts[sp.ID]
+		return sp.Lost || !h.elsewhere || !slices.Contains(h.placed, house)
+	})
 }

@@ -56,6 +56,9 @@ type Kept struct {
 	Wanted int // copies
 	// Lost counts the files that no house has the bytes of, though all were asked; Some: nobody counted.
 	Lost int
+	// Nowhere: no house has them any more. Last is the only one that will keep them. Crowded: no second one has room.
+	Nowhere, Crowded bool
+	Last             string
 	// Waking: this box has just started, there are others, and it heard none.
 	Waking bool
 	// New counts the changes that are in one house only, since NewSince.
@@ -74,7 +77,7 @@ type Keeping struct {
 	House string
 	Here  bool      // this box stands there
 	Had   time.Time // when it had everything last; zero: never yet
-	Gone  bool      // there is no copy any more
+	Gone  bool      // there is no copy any more, or none that can become whole
 	Away  time.Time // silent since then; zero: in reach
 	// Done is how much of a first copy is there, in per cent, Left how long the rest takes; zero: not known.
 	Done int
@@ -148,12 +151,27 @@ func (k Kept) row(w *words.Words, all string) Calm {
 		return Calm{Egg: egg, houses: n, Text: words.Capital(w.Say(key, append(pairs, "all", all)...))}
 	}
 	switch {
+	case k.Nowhere:
+		c := line(RedEgg, "calm.nowhere")
+		c.Do, c.houses = DoSeeLost, 0
+		return c
 	case k.Lost != 0:
 		c := line(RedEgg, "calm.lost", "n", k.Lost)
 		if k.Lost == Some {
 			c = line(RedEgg, "calm.lost.some")
 		}
 		c.Do = DoSeeLost
+		return c
+	case k.Last != "" || k.Crowded && n == 1 && k.Wanted > 1:
+		if k.Last == "" {
+			k.Last = s.whole[0].House
+		}
+		c := line(RedEgg, "calm.last", "house", k.Last)
+		c.Do = DoHelp
+		return c
+	case k.Crowded && n == 0:
+		c := line(DashedEgg, "calm.crowded")
+		c.Do = DoMakeRoom
 		return c
 	case k.Waking && len(k.lastKnown()) > 1:
 		last := k.lastKnown()

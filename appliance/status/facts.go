@@ -43,6 +43,8 @@ type Facts struct {
 	Outlook p2p.Outlook
 	Walls   map[ident.BoxID]addrbook.Wall
 	Disk    Disk
+	// Free is for how many more bytes boxes have room; they are asked while something is not everywhere.
+	Free map[ident.BoxID]int64
 	// Hardware is the machine that this box runs on.
 	Hardware Hardware
 	// CardProblems are about the card with settings.
@@ -118,6 +120,8 @@ type BoxFacts struct {
 	Behind bool   // it keeps the circle from a level that another box reads
 	// Elsewhere are boxes that are near, and yet stand in another house by its keeper's word.
 	Elsewhere []ident.BoxID
+	Refuses   []ident.AccountID // whose files its keeper does not keep
+	Leaving   bool
 }
 
 // SpaceFacts is one space.
@@ -127,6 +131,10 @@ type SpaceFacts struct {
 	Title  string // empty: made of the owner, or of the name
 	Owner  string // what friends call whose own files these are
 	Copies int    // wanted
+
+	Account  ident.AccountID // that owns it
+	Placed   []ident.BoxID   // where the circle wants its copies; boxes that are gone may be among them
+	Bereaved bool            // a box that is gone may have had one
 }
 
 // Theft is a box that was marked as stolen.
@@ -160,6 +168,23 @@ type Disk struct{ Total, Free int64 }
 // circleCopies is in how many houses the circle's own records must be.
 const circleCopies = 3
 
+func readSpace(v directory.View, s directory.Space, names map[ident.AccountID]string) SpaceFacts {
+	f := SpaceFacts{ID: s.ID, Name: s.Name, Title: s.Title, Copies: s.WantedCopies(), Account: s.Owner}
+	if owner, _ := v.Account(s.Owner); owner.Space == s.ID {
+		f.Owner = names[s.Owner]
+	}
+	r := v.Roster()
+	p, _ := v.Placement(s.ID)
+	for _, one := range p.Replicas {
+		f.Placed = append(f.Placed, one.Box)
+	}
+	moved := int(p.Next) > len(p.Replicas)+1 // some number was given up
+	f.Bereaved = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
+		return !r.Active(b.ID) && (moved || slices.Contains(f.Placed, b.ID))
+	})
+	return f
+}
+
 // ReadCircle takes from the directory what a report needs.
 func ReadCircle(v directory.View) (Circle, error) {
 	r := v.Roster()
@@ -174,15 +199,11 @@ func ReadCircle(v directory.View) (Circle, error) {
 	for _, b := range r.Members() {
 		c.Boxes = append(c.Boxes, BoxFacts{
 			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], Given: v.BoxSettings(b.ID).Given, Elsewhere: v.BoxSettings(b.ID).Elsewhere,
-			Reads: v.BoxSettings(b.ID).Reads, Behind: slices.Contains(old, b.ID),
+			Reads: v.BoxSettings(b.ID).Reads, Behind: slices.Contains(old, b.ID), Refuses: v.BoxSettings(b.ID).Refuses, Leaving: v.BoxSettings(b.ID).Leaving,
 		})
 	}
 	for _, s := range v.Spaces() {
-		f := SpaceFacts{ID: s.ID, Name: s.Name, Title: s.Title, Copies: s.WantedCopies()}
-		if owner, _ := v.Account(s.Owner); owner.Space == s.ID {
-			f.Owner = names[s.Owner]
-		}
-		c.Spaces = append(c.Spaces, f)
+		c.Spaces = append(c.Spaces, readSpace(v, s, names))
 	}
 	for _, p := range v.Petitions() {
 		if one, ok := readPetition(v, p, names); ok {

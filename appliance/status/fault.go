@@ -51,6 +51,8 @@ type Fault struct {
 	Do string `json:"do"`
 	// Help says who can help.
 	Help string `json:"help"`
+	// Spaces names those whose people it concerns, keepers or not.
+	Spaces []string `json:"spaces,omitempty"`
 	// Details are for a helper; they may use any word.
 	Details []string `json:"details,omitempty"`
 }
@@ -68,6 +70,7 @@ type finding struct {
 	about   map[string]string
 	since   time.Time
 	details []string
+	spaces  []string
 	variant string // where "fault.CODE.PART.VARIANT" has words, those are said
 }
 
@@ -114,6 +117,6 @@ func (r row) tell(w *words.Words, f finding) Fault {
 		}
 		return words.Capital(w.Say(key, pairs...))
 	}
-	return Fault{Code: r.code, Weight: r.weight, Since: f.since, Details: f.details,
+	return Fault{Code: r.code, Weight: r.weight, Since: f.since, Details: f.details, Spaces: f.spaces,
 		What: text("what"), Lost: text("lost"), Heals: text("heals"), Do: text("do"), Help: text("help")}
 }

@@ -117,6 +117,9 @@ func findOneHouse(s *scene) []finding {
 func findFewHouses(s *scene) []finding {
 	wanted := 0
 	for _, sp := range s.report.Spaces {
+		if sp.Lost || len(sp.Unwilling)+len(sp.Full) > 0 {
+			return nil // not even each house has a copy, and that is told
+		}
 		wanted = max(wanted, sp.Wanted)
 	}
 	if !s.several() || wanted <= len(s.Circle.Houses) {
@@ -126,7 +129,7 @@ func findFewHouses(s *scene) []finding {
 }
 
 func findApart(s *scene) []finding {
-	if list := s.which(func(sp Space) bool { return sp.Apart }); len(list) > 0 && !s.alone() {
+	if list := s.which(func(sp Space) bool { return sp.Apart && !s.stranded(sp) }); len(list) > 0 && !s.alone() {
 		away := ""
 		if names := s.tally.awayHouses(); len(names) > 0 {
 			away = s.Words.Say("which-are", "names", s.Words.List(names))
@@ -139,7 +142,7 @@ func findApart(s *scene) []finding {
 }
 
 func findWaiting(s *scene) []finding {
-	list := s.which(func(sp Space) bool { return sp.Waiting > 0 })
+	list := s.which(func(sp Space) bool { return sp.Waiting > 0 && !sp.Crowded() && !sp.Lost })
 	if len(list) == 0 {
 		return nil
 	}
@@ -154,18 +157,25 @@ func findWaiting(s *scene) []finding {
 func findGrowing(s *scene) []finding {
 	var where, details []string
 	list := s.which(func(sp Space) bool {
-		here := 0
+		if _, missing := s.missing(sp); missing || !sp.Known {
+			return false
+		}
+		begun, grows := without(sp.Houses, slices.Concat(sp.Unwilling, sp.Full)), false
 		for _, l := range sp.Late {
-			if l.Away {
-				here++ // it is told as a house that is away
+			if l.Full || slices.Contains(sp.Unwilling, l.House) {
 				continue
 			}
+			if begun = append(begun, l.House); l.Away || l.Behind == 0 && !l.Bytes {
+				continue // it is told as a house that is away, or is only being compared
+			}
+			grows = true
 			if !slices.Contains(where, l.House) {
 				where = append(where, l.House)
 			}
 			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.Box, l.Behind, l.Bytes))
 		}
-		return sp.Known && (here < len(sp.Late) || len(sp.Houses)+here < sp.Possible)
+		next := without(s.tally.hosts[sp.ID].willing, slices.Concat(begun, sp.Full, s.tally.awayHouses()))
+		return grows || len(begun) < sp.Possible && len(next) > 0
 	})
 	if len(list) == 0 {
 		return nil
@@ -192,18 +202,28 @@ func findFresh(s *scene) []finding {
 }
 
 func findUnheard(s *scene) []finding {
-	if list := s.which(func(sp Space) bool { return !sp.Known && !sp.Apart }); len(list) > 0 && !s.alone() {
+	if list := s.which(func(sp Space) bool { return !sp.Known && !sp.Apart && !s.stranded(sp) }); len(list) > 0 && !s.alone() {
 		return one("spaces", spacesWords(s.Words, list))
 	}
 	return nil
 }
 
+// stranded reports whether it is told that no copy of a space is in reach.
+func (s *scene) stranded(sp Space) bool {
+	return sp.Lost || sp.Last != "" && s.tally.hosts[sp.ID].elsewhere
+}
+
+// missing reports whether bytes of a space are at no house in reach. That none of them is complete
+// does not say so: each may lack something else. It shows when none gets anything any more.
+func (s *scene) missing(sp Space) (stuckness, bool) {
+	k, ok := s.Past.stuck[sp.ID]
+	return k, ok && s.Now.Sub(s.Started) >= settleIn && s.Now.Sub(milli(k.since)) >= missingAfter
+}
+
 func findBytesMissing(s *scene) []finding {
-	if s.Now.Sub(s.Started) < settleIn {
-		return nil
-	}
 	list := s.which(func(sp Space) bool {
-		return sp.Known && sp.Copies == 0 && slices.ContainsFunc(sp.Late, func(l Late) bool { return l.Bytes })
+		_, missing := s.missing(sp)
+		return missing
 	})
 	if len(list) == 0 {
 		return nil
@@ -211,7 +231,7 @@ func findBytesMissing(s *scene) []finding {
 	lost, since := s.Words.Say("bytes-missing.perhaps"), time.Time{}
 	if names := s.tally.awayHouses(); len(names) > 0 {
 		lost, since = s.Words.Say("bytes-missing.away", "names", s.Words.Say("away-now", "names", s.Words.List(names))), s.lastLost()
-	} else if k := s.Past.stuck[list[0].ID]; k.since != 0 && s.Now.Sub(milli(k.since)) >= stuckFor {
+	} else if k, _ := s.missing(list[0]); k.lost(s.Now) {
 		lost, since = s.Words.Say("bytes-missing.here"), milli(k.since)
 	}
 	f := about("spaces", spacesWords(s.Words, list), "lost", lost)
@@ -236,6 +256,9 @@ func findPetitions(s *scene) (list []finding) {
 		f := about("box", p.Box, "house", p.House, "by", s.Words.List(p.By), "asked", s.Words.List(asked), "fate", fate, "replacement", replacement,
 			"needs", s.Words.Say("more-keepers", "n", p.Needs, "number", words.Capital(s.Words.Number(p.Needs))),
 			"since", s.Words.ShortDate(p.Since.In(s.Now.Location())))
+		if only := s.report.onlyAt(p.House); len(only) > 0 {
+			f.variant, f.about["spaces"] = "last", spacesWords(s.Words, only)
+		}
 		f.since = p.Since
 		list = append(list, f)
 	}

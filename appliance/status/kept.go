@@ -12,10 +12,11 @@ import (
 // kept gathers the facts of the calm line for one space.
 func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 	f := t.f
-	k := Kept{Now: f.Now, Wanted: sp.Wanted, Lone: len(f.Circle.Houses) == 1, Full: f.Disk.Total > 0 && f.Disk.Free < FullBytes}
+	k := Kept{Now: f.Now, Wanted: sp.Wanted, Last: sp.Last, Nowhere: sp.Lost, Crowded: sp.Crowded(), Lone: len(f.Circle.Houses) == 1, Full: f.Disk.Total > 0 && f.Disk.Free < FullBytes}
 	members := t.members(sp.ID)
 	for _, h := range f.Circle.Houses {
 		if one, ok := t.keeping(sp.ID, h, members, houses, past); ok {
+			one.Gone = slices.Contains(sp.Full, h.Name)
 			k.Houses = append(k.Houses, one)
 		}
 	}
@@ -33,7 +34,7 @@ func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 		lead, _ := t.leader(sp.ID)
 		k.NewSince, k.New = milli(since), sp.Waiting+lagging(lead)
 	}
-	if s, ok := past.stuck[sp.ID]; ok && f.Now.Sub(milli(s.since)) >= stuckFor {
+	if past.stuck[sp.ID].lost(f.Now) {
 		k.Lost = Some
 	}
 	return k

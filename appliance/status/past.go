@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -36,11 +37,15 @@ type pastCopy struct {
 	Still bool  // it had when somebody could tell last
 }
 
-// stuckness is a space of which every house lacks something, while nothing moves.
+// stuckness is a space of which every house in reach lacks something, while nothing moves.
 type stuckness struct {
 	since          int64
 	applied, bytes uint64
+	all            bool // are in reach
 }
+
+// lost reports whether what they lack will not come.
+func (s stuckness) lost(now time.Time) bool { return s.all && now.Sub(milli(s.since)) >= stuckFor }
 
 // growth is how a box is being filled: what it had when that was seen first.
 type growth struct{ since, bytes int64 }
@@ -48,6 +53,9 @@ type growth struct{ since, bytes int64 }
 // stuckFor is how long nothing may move before what every house lacks is lost: a box asks all
 // others for it every few seconds.
 const stuckFor = 10 * time.Minute
+
+// missingAfter is when it is first told: the slowest line has brought a chunk by then.
+const missingAfter = 90 * time.Second
 
 // after is the past once f was seen. It is pure, and the same for facts seen twice.
 func (p Past) after(f Facts, t *tally) Past {
@@ -73,7 +81,7 @@ func (p Past) after(f Facts, t *tally) Past {
 			}
 		}
 		if s, ok := stuckNow(f, t, lead); ok {
-			if was, ok := p.stuck[sp.ID]; ok && was.applied == s.applied && was.bytes == s.bytes {
+			if was, ok := p.stuck[sp.ID]; ok && was.applied == s.applied && was.bytes == s.bytes && was.all == s.all {
 				s.since = was.since
 			}
 			next.stuck[sp.ID] = s
@@ -150,19 +158,26 @@ func lagging(lead raftnode.ShardStatus) int {
 	return least
 }
 
-// stuckNow tells of a space of which every house lacks bytes, though all are in reach.
-func stuckNow(f Facts, t *tally, lead raftnode.ShardStatus) (stuckness, bool) {
-	s := stuckness{since: f.Now.UnixMilli(), applied: lead.Applied}
-	if len(lead.Members) == 0 || len(t.awayHouses()) > 0 {
-		return s, false
-	}
+// stuckNow tells of a space of which every house in reach lacks bytes, one that has room among them.
+func stuckNow(f Facts, t *tally, lead raftnode.ShardStatus) (s stuckness, ok bool) {
+	s = stuckness{since: f.Now.UnixMilli(), applied: lead.Applied, all: len(t.awayHouses()) == 0}
 	for _, m := range lead.Members {
-		if !m.Alive || !m.Known || m.Behind > 0 || !m.Owes {
+		if !m.Alive {
+			s.all = false
+			continue
+		}
+		if !m.Known || m.Behind > 0 || !m.Owes {
 			return s, false
 		}
+		ok = ok || !t.stalled(m.Box, lead.Shard)
 		s.bytes += uint64(t.answers[m.Box].Bytes)
 	}
-	return s, true
+	return s, ok
+}
+
+// wantsRoom reports whether a box lacks something, or has what others lack.
+func wantsRoom(st raftnode.Status) bool {
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Owes || sh.Journaled > 0 })
 }
 
 func owesAny(st raftnode.Status) bool {

@@ -44,6 +44,7 @@ type Report struct {
 	Sentence string  `json:"sentence"`
 	Calm     Calm    `json:"calm"`
 	kept     []keptSpace
+	hosts    map[ident.ShardID]hosts
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
@@ -105,9 +106,19 @@ type Space struct {
 	// Name is empty for the circle's own records.
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// Wanted is the number of copies wanted, Possible that number or the number of houses if that is smaller.
+	// Wanted is the number of copies wanted, Possible that number or less: only houses count that are
+	// willing and have room.
 	Wanted   int `json:"wanted"`
 	Possible int `json:"possible"`
+	// Unwilling are the houses that refuse it or are leaving, Full those that have no room for what they lack.
+	Unwilling []string `json:"unwilling,omitempty"`
+	Full      []string `json:"full,omitempty"`
+	// Last is the one house that keeps it, where more are wanted and no other will or can fetch it.
+	// LastBeside is the house that would be so without the box that reports.
+	Last       string `json:"last,omitempty"`
+	LastBeside string `json:"lastBeside,omitempty"`
+	// Lost: the last box that had it is gone.
+	Lost bool `json:"lost,omitempty"`
 	// Copies is the number of boxes in reach that have everything.
 	Copies int `json:"copies"`
 	// Houses are the names of the houses in reach that have everything.
@@ -139,6 +150,8 @@ type Late struct {
 	Bytes  bool   `json:"bytes,omitempty"`
 	// Away: the box is not in reach, so that neither is known.
 	Away bool `json:"away,omitempty"`
+	// Full: it has no room for what it lacks.
+	Full bool `json:"full,omitempty"`
 }
 
 // Complete reports whether the space has all copies that are possible, and nothing waits.
@@ -146,11 +159,14 @@ func (s Space) Complete() bool {
 	return s.Known && len(s.Houses) >= s.Possible && s.Waiting == 0 && !s.Apart
 }
 
+// Crowded reports whether no second house has room for all of the space.
+func (s Space) Crowded() bool { return len(s.Full) > 0 && s.Possible == 1 }
+
 // Build makes the report of the facts. It is pure.
 func Build(f Facts) Report {
 	t := newTally(f)
 	r := Report{Circle: f.Circle.Name, Key: string(f.Circle.Key), Time: f.Now, Spaces: t.spaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machine()}
-	r.Houses = t.houses(r.Spaces)
+	r.Houses, r.hosts = t.houses(r.Spaces), t.hosts
 	t.explainWays(r.Houses)
 	r.Strangers = strangersWords(f)
 	for _, b := range f.Circle.Boxes {
@@ -161,11 +177,11 @@ func Build(f Facts) Report {
 	if f.Circle.Drill != nil {
 		r.Drill = f.Circle.Drill.in(f.Words, f.Now)
 	}
+	f.Past = f.Past.after(f, t)
 	r.Faults = findFaults(&scene{Facts: f, tally: t, report: &r})
-	past := f.Past.after(f, t)
 	for i, sp := range r.Spaces {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the records change nothing
-			k := t.kept(sp, r.Houses, past)
+			k := t.kept(sp, r.Houses, f.Past)
 			countUnled(r.Houses, sp, k)
 			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), sf.Name)})
 		}
@@ -178,5 +194,5 @@ func Build(f Facts) Report {
 // Settled reports whether every copy that is possible is complete and has its say when writes
 // are settled, and nothing waits: whatever house burns now, the others go on by themselves.
 func (r Report) Settled() bool {
-	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool { return !s.Complete() || s.Deciding < s.Deciders })
+	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool { return !s.Complete() || s.Last != "" || len(s.Full) > 0 || s.Deciding < s.Deciders })
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -49,6 +50,8 @@ type Config struct {
 	Reach   func(ident.BoxID) addrbook.Reach
 	// Disk tells the room of the state directory; nil: not known. See DiskOf.
 	Disk func() (Disk, error)
+	// Free tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
+	Free func(context.Context) map[ident.BoxID]int64
 	// Hardware tells of the machine; nil: not known. See ReadHardware.
 	Hardware func() Hardware
 	// CardProblems tells what on the card with settings cannot be used; nil: nothing.
@@ -86,7 +89,7 @@ type Watch struct {
 	mu   sync.Mutex // guards what follows, and that one question is asked at a time
 	last Facts
 	at   time.Time
-	seen int                     // changes of the circle that last knew of
+	seen string                  // changes of the circle that last knew of
 	told map[*words.Words]Report // of last, in the languages that were asked for
 
 	pastMu sync.Mutex // guards what follows
@@ -161,13 +164,13 @@ func (w *Watch) Neighbours(ctx context.Context) ([]BoxFacts, error) {
 	return w.last.Neighbours(), nil
 }
 
-// changes counts what happened to the circle: a report from before one is none any more.
-func (w *Watch) changes() (n int) {
+// changes sums up who is in the circle, and whom this box refuses: a report from before a change is none any more.
+func (w *Watch) changes() (sum string) {
 	_ = w.cfg.Node.Directory(func(v directory.View) error { // without a circle, facts says so
-		n = v.Roster().Len()
+		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box).Refuses)
 		return nil
 	})
-	return n
+	return sum
 }
 
 func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
@@ -181,6 +184,9 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	if f.Boxes, err = w.cfg.Node.CircleStatus(ctx); err != nil {
 		return f, fmt.Errorf("ask the boxes: %w", err)
+	}
+	if w.cfg.Free != nil && slices.ContainsFunc(f.Boxes, wantsRoom) {
+		f.Free = w.cfg.Free(ctx)
 	}
 	f.Now = w.cfg.Now()
 	f.Hardware = w.hardware(f.Now)

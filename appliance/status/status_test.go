@@ -186,11 +186,12 @@ func faultScenes() map[Code]Facts {
 		CodeMended:         edit(func(s *raftnode.ShardStatus) { s.Mended = 2 }),
 		CodeListMended:     edit(func(s *raftnode.ShardStatus) { s.Mended, s.Rebuilt = 1, 1 }),
 		CodeLogMended:      edit(func(s *raftnode.ShardStatus) { s.Mended, s.Renumbered = 1, 1 }),
-		CodeBytesMissing: edit(func(s *raftnode.ShardStatus) {
-			for i := range s.Members {
-				s.Members[i].Owes = true
-			}
-		}),
+		CodeBytesMissing:   later(allOwe(), allOwe()),
+		CodeNoCopy:         stranded(whole(2), 3),
+		CodeLastCopy:       refusedBy(2, 3),
+		CodeRefused:        refusedBy(3),
+		CodeLastRoom:       fullAt(2, 3),
+		CodeNoRoom:         fullAt(3),
 	}
 	full, low, clock, gone, outside, unchecked := whole(3), whole(3), whole(3), whole(3), away(whole(3), 3), whole(3)
 	unchecked.Boxes[1].Care.Scrub.Last.Ended = noon.Add(-50 * 24 * time.Hour).UnixMilli()

@@ -42,6 +42,13 @@ const (
 	CodeSameHouse      Code = "same-house"
 	CodeStolen         Code = "box-stolen"
 
+	// Houses that will not keep a copy, or cannot.
+	CodeNoCopy   Code = "no-copy"
+	CodeLastCopy Code = "last-copy"
+	CodeRefused  Code = "copies-refused"
+	CodeLastRoom Code = "last-room"
+	CodeNoRoom   Code = "copies-no-room"
+
 	// Boxes with an older redhen.
 	CodeOldBox    Code = "old-box"
 	CodeOldHere   Code = "old-here"
@@ -74,6 +81,9 @@ func dangers() []row {
 		{code: CodeGivenUp, weight: Danger, find: findGivenUp},
 		{code: CodeParted, weight: Danger, find: findParted(false)},
 		{code: CodeBytesMissing, weight: Danger, find: findBytesMissing},
+		{code: CodeNoCopy, weight: Danger, find: findNoCopy},
+		{code: CodeLastCopy, weight: Danger, find: findLastCopy},
+		{code: CodeLastRoom, weight: Danger, find: findNoRoom(true)},
 		{code: CodeDiskFull, weight: Danger, find: findDisk(true)},
 		{code: CodeAlone, weight: Danger, find: findAlone},
 		{code: CodeApart, weight: Danger, find: findApart},
@@ -98,6 +108,8 @@ func cares() []row {
 		{code: CodeSilent, weight: Care, find: findSilent},
 		{code: CodeHouseAway, weight: Care, find: findAway},
 		{code: CodeOneHouse, weight: Care, find: findOneHouse},
+		{code: CodeRefused, weight: Care, find: findRefused},
+		{code: CodeNoRoom, weight: Care, find: findNoRoom(false)},
 		{code: CodeWaiting, weight: Care, find: findWaiting},
 		{code: CodeGrowing, weight: Care, find: findGrowing},
 		{code: CodeFresh, weight: Care, find: findFresh},

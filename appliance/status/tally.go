@@ -18,6 +18,7 @@ type tally struct {
 	reached map[ident.BoxID]Reached
 	answers map[ident.BoxID]raftnode.Status
 	late    map[ident.ShardID][]Late
+	hosts   map[ident.ShardID]hosts
 }
 
 func newTally(f Facts) *tally {
@@ -147,11 +148,11 @@ func nearer(a, b Reached) bool {
 
 // spaces tells of each space what the box that leads it knows.
 func (t *tally) spaces() []Space {
-	t.late = map[ident.ShardID][]Late{}
+	t.late, t.hosts = map[ident.ShardID][]Late{}, map[ident.ShardID]hosts{}
 	var list []Space
 	for _, sf := range t.f.Circle.Spaces {
-		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, Wanted: sf.Copies,
-			Possible: min(sf.Copies, len(t.f.Circle.Houses)), Houses: []string{}}
+		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, Wanted: sf.Copies, Houses: []string{}}
+		t.countHosts(&s, sf)
 		if s.Title == "" {
 			s.Title = titleWords(t.f.Words, orElse(sf.Owner, sf.Name))
 		}
@@ -192,7 +193,7 @@ func (t *tally) count(s *Space, m raftnode.MemberStatus) {
 			s.Houses = append(s.Houses, house)
 		}
 	case m.Alive:
-		s.Late = append(s.Late, Late{Box: b.Name, House: house, Behind: m.Behind, Bytes: m.Owes})
+		s.Late = append(s.Late, Late{Box: b.Name, House: house, Behind: m.Behind, Bytes: m.Owes, Full: t.stalled(m.Box, s.ID)})
 	default:
 		s.Late = append(s.Late, Late{Box: b.Name, House: house, Away: true})
 	}

@@ -9,9 +9,12 @@ import (
 // Told are the faults that a person reads, the gravest first. What the calm line says already,
 // what heals within minutes, and what only a keeper can mend, is left out; Faults has it all,
 // for programs.
-func (r Report) Told(keeper bool) (list []Fault) {
+func (r Report) Told(keeper bool) []Fault { return r.ToldTo("", keeper) }
+
+// ToldTo is Told with what concerns the space of a name.
+func (r Report) ToldTo(name string, keeper bool) (list []Fault) {
 	for _, f := range r.Faults {
-		if !r.tells(f, keeper) {
+		if !r.tells(f, keeper) && !slices.Contains(f.Spaces, name) {
 			continue
 		}
 		if silence(f.Code) && r.Calm.Egg != RedEgg {

@@ -64,6 +64,10 @@ func shortList(w *words.Words, names []string, noun string) string {
 func spaceWords(w *words.Words, s Space) string {
 	title := words.Capital(s.Title)
 	switch {
+	case s.Lost:
+		return w.Say("space.lost", "title", title)
+	case s.Last != "" && !s.Known:
+		return w.Say("space.last", "title", title, "house", s.Last)
 	case s.Apart:
 		return w.Say("space.apart", "title", title)
 	case !s.Known:
@@ -75,7 +79,9 @@ func spaceWords(w *words.Words, s Space) string {
 	for _, l := range s.Late {
 		where += " " + lateWords(w, l)
 	}
-	if s.Waiting > 0 {
+	if s.Waiting > 0 && s.Crowded() {
+		where += " " + w.Say("kept.no-room", "n", s.Waiting)
+	} else if s.Waiting > 0 {
 		where += " " + w.Say("space.waiting", "n", s.Waiting)
 	}
 	return where
@@ -85,6 +91,10 @@ func lateWords(w *words.Words, l Late) string {
 	switch {
 	case l.Away:
 		return w.Say("space.late.away", "house", l.House)
+	case l.Full:
+		return w.Say("space.late.full", "house", l.House)
+	case l.Behind == 0 && !l.Bytes:
+		return w.Say("space.late.unchecked", "house", l.House)
 	case l.Behind > 0:
 		return w.Say("space.late.behind", "house", l.House, "n", l.Behind)
 	}

@@ -85,6 +85,10 @@ func (p place) kept(s status.Space) string {
 	switch {
 	case !s.Known:
 		return p.Say("kept.unknown")
+	case s.Waiting > 0 && s.Crowded():
+		return p.Say("kept.no-room", "n", s.Waiting)
+	case s.Last != "":
+		return p.Say("kept.last", "house", s.Last)
 	case s.Waiting > 0:
 		return p.Say("kept.waiting", "n", s.Waiting)
 	case len(s.Houses) < s.Possible:

@@ -96,7 +96,7 @@ func (q *request) home() (h homeBody) {
 	}
 	h = homeBody{Report: r, Known: true, Checked: r.Time.Format("15:04"), Drawing: drawHouses(r, q.Words)}
 	h.Keeper = q.IsKeeper()
-	h.Calm, h.Told = r.Mine(q.Words, q.Who.Name, h.Keeper), r.Told(h.Keeper)
+	h.Calm, h.Told = r.Mine(q.Words, q.Who.Name, h.Keeper), r.ToldTo(q.Who.Name, h.Keeper)
 	h.Spaces = slices.Clone(h.Spaces) // the report is everybody's
 	slices.SortStableFunc(h.Spaces, func(a, b status.Space) int { return q.rank(a) - q.rank(b) })
 	h.tabulate(q)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -33,6 +34,7 @@ type boxBody struct {
 type hosted struct {
 	Login, Name string
 	Refused     bool
+	Warning     string // where one house keeps them, or would without this box
 }
 
 func (q *request) boxPage() error { return q.showBox(q.NewForm()) }
@@ -62,6 +64,7 @@ func (q *request) showBox(f *page.Form) error {
 	if wishes.LimitFrom != wishes.LimitTo {
 		body.From, body.To = clock(wishes.LimitFrom), clock(wishes.LimitTo)
 	}
+	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
 	names := page.People(accounts)
 	for _, a := range accounts {
 		if a.ID != q.Who.Account {
@@ -69,15 +72,13 @@ func (q *request) showBox(f *page.Form) error {
 			if f.Failed() && !body.Naming { // as it was ticked
 				refused = !slices.Contains(q.R.Form["hold"], a.Name)
 			}
-			body.People = append(body.People, hosted{a.Name, names[a.ID], refused})
+			body.People = append(body.People, hosted{a.Name, names[a.ID], refused, q.warning(r, a.Name)})
 		}
 	}
-	if r, err := q.cfg.Status.Report(q.R.Context()); err == nil {
-		for _, h := range r.Houses {
-			for _, b := range h.Boxes {
-				if b.ID == q.cfg.Box && b.Known {
-					body.Used, body.Known = q.Words.Bytes(b.Used), true
-				}
+	for _, h := range r.Houses {
+		for _, b := range h.Boxes {
+			if b.ID == q.cfg.Box && b.Known {
+				body.Used, body.Known = q.Words.Bytes(b.Used), true
 			}
 		}
 	}
@@ -119,8 +120,38 @@ func (q *request) wishes() error {
 	if err != nil {
 		return q.Blamed(f, err, q.showBox)
 	}
-	q.Tell("/box", page.Note{Text: q.Say("box.done")})
+	q.Tell("/box", q.wished())
 	return nil
+}
+
+// warning says what hangs on the tick beside a person.
+func (q *request) warning(r status.Report, login string) string {
+	switch s, _ := spaceNamed(r, login); {
+	case s.Last != "":
+		return q.Say("box.people.last", "house", s.Last)
+	case s.LastBeside != "":
+		return q.Say("box.people.beside", "house", s.LastBeside)
+	}
+	return ""
+}
+
+// wished says that a keeper's word is noted, and what others lack by it.
+func (q *request) wished() page.Note {
+	n := page.Note{Text: q.Say("box.done")}
+	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
+	refusedHere := func(name string) bool {
+		s, _ := spaceNamed(r, name)
+		return slices.Contains(s.Unwilling, r.House)
+	}
+	for _, f := range r.Faults {
+		if last := f.Code == status.CodeLastCopy; (last || f.Code == status.CodeRefused) && slices.ContainsFunc(f.Spaces, refusedHere) {
+			n.Bad, n.Lines = n.Bad || last, append(n.Lines, f.What+" "+f.Lost)
+		}
+	}
+	if n.Bad {
+		n.Lines = append(n.Lines, q.Say("box.done.last"))
+	}
+	return n
 }
 
 // refused are the accounts whose names were not ticked, but for the keeper's own.

@@ -246,7 +246,7 @@ func (w *world) Space(ctx context.Context, id ident.AccountID, name string) (*sp
 	if err != nil || len(names) == 0 || names[0] != name {
 		return nil, space.ErrNotFound
 	}
-	return space.New(space.Config{Store: w.store(name), Account: id}), nil
+	return space.New(space.Config{Store: w.store(name), Account: id, Fits: fitsTerabyte}), nil
 }
 
 func (w *world) store(name string) *spacetest.Store {

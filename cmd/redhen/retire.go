@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/api"
+	"redhen/appliance/words"
 )
 
 func (a *app) retireCommand() *cobra.Command {
@@ -25,6 +26,11 @@ func (a *app) retireCommand() *cobra.Command {
 			}
 			if ask.Confirm == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which is to leave for good")}
+			}
+			if r, err := a.box().Status(cmd.Context()); err == nil && !a.json {
+				if warning := r.IfLeft(words.English()); warning != "" {
+					fmt.Fprintln(a.out, warning)
+				}
 			}
 			last := api.Retiring{Spaces: -1}
 			err := a.box().Retire(cmd.Context(), ask, func(r api.Retiring) {

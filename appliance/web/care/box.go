@@ -35,8 +35,9 @@ type boxBody struct {
 	Key       string // of the circle, for a rented relay
 	Rented    string // the relays that are used, a line for each
 	Disk      diskNow
-	Retiring  bool // it is leaving
-	Alone     bool // in its circle: nobody would have what it has
+	Retiring  bool   // it is leaving
+	Alone     bool   // in its circle: nobody would have what it has
+	IfLeft    string // whose files one house alone would keep without it
 	Near      []status.BoxFacts
 }
 
@@ -58,7 +59,7 @@ func (p *Pages) showBox(q *page.Request, f *page.Form, which string) error {
 	if err != nil {
 		return err
 	}
-	body := boxBody{ThisBox: q.ThisBox(), Which: which, Strangers: r.Strangers, Key: r.Key, Rented: rentedLines(p.Strangers.Rented())}
+	body := boxBody{ThisBox: q.ThisBox(), Which: which, IfLeft: r.IfLeft(q.Words), Strangers: r.Strangers, Key: r.Key, Rented: rentedLines(p.Strangers.Rented())}
 	if aside := p.Scrubber.Damaged(); len(aside) > 0 {
 		body.Unsent = status.Unsent(q.Words, aside, func(id ident.ShardID) bool {
 			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.Who.Name })
