@@ -30,12 +30,17 @@ func (a *Appliance) BeginAnew() error {
 	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), []byte("everything of the old circle is removed\n")); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
+	a.endLife()
+	return nil
+}
+
+// endLife ends Run, for the box to begin anew.
+func (a *Appliance) endLife() {
 	a.log.Info("box begins anew")
 	select {
 	case a.anew <- struct{}{}:
 	default: // somebody was faster
 	}
-	return nil
 }
 
 // awaitAnew returns raftnode.ErrAnew when the box is to begin anew.

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -21,12 +22,14 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/api"
+	"redhen/appliance/boxkey"
 	"redhen/appliance/circle"
 	"redhen/appliance/drill"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/home"
 	"redhen/appliance/lan"
 	"redhen/appliance/status"
+	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
 	"redhen/appliance/update"
 	"redhen/appliance/web"
@@ -65,6 +68,8 @@ type Config struct {
 
 	PromoteAfter time.Duration // see raftnode.Config
 
+	TryAgain time.Duration // the first pause of a box that is stuck; it grows to six times that. 0 = 5 seconds
+
 	RenewLook time.Duration // how often certificates are looked at; 0 = 10 minutes
 
 	Wifi   *Wifi          // nil = somebody else looks after the radio, or there is none
@@ -94,6 +99,9 @@ func (c *Config) validate() error {
 	if c.Machine == nil {
 		c.Machine = os.DirFS("/")
 	}
+	if c.TryAgain == 0 {
+		c.TryAgain = 5 * time.Second
+	}
 	if c.Socket == nil {
 		c.Socket = api.Listen
 	}
@@ -104,6 +112,7 @@ func (c *Config) validate() error {
 type Appliance struct {
 	cfg      Config
 	log      *slog.Logger
+	id       ident.BoxID // that of key, unless the box is keyless
 	key      ident.Key
 	unlock   func()
 	raftLog  *raftlog.Log
@@ -130,6 +139,13 @@ type Appliance struct {
 	claimCode string // for a fresh box, a gift, and a forgotten password
 	seen      bool   // its screen has a display, as far as is known
 
+	remains   raftnode.Remains // of a circle, at the start
+	keys      boxkey.Copies    // as they were found
+	keyMended bool
+	keyless   bool                         // it does nothing but show its files
+	plate     atomic.Pointer[plate]        // never nil
+	halted    atomic.Pointer[stuck.Reason] // of a stand-in, which has no storage, links or circle; else nil
+
 	tooOld bool // for its circle: it does nothing but take an update
 
 	mendedNotes []string // files that had gone bad, and were put right at the start
@@ -147,12 +163,35 @@ func Open(cfg Config) (*Appliance, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	return open(cfg, func() {})
+}
+
+func newAppliance(cfg Config) *Appliance {
 	a := &Appliance{cfg: cfg, log: cfg.Logger, unlock: func() {}, endBase: func() {}, anew: make(chan struct{}, 1)}
-	for _, open := range []func() error{a.openState, a.openStorage, a.openLinks, a.openUpdates, a.openPeople, a.openPublic, a.openLevel, a.openDoors} {
-		if err := open(); err != nil {
+	a.plate.Store(&plate{})
+	return a
+}
+
+// open is Open; makeWay is called when nothing is left to open but the port of the pages.
+func open(cfg Config, makeWay func()) (_ *Appliance, err error) {
+	a := newAppliance(cfg)
+	defer func() {
+		if p := recover(); p != nil { // by what is on the disk, perhaps, and then at every start
+			a.log.Error("start panics", "stack", string(debug.Stack()))
+			err = fmt.Errorf("panic: %v", p)
+		}
+		if err != nil {
 			a.close()
+		}
+	}()
+	for _, step := range []func() error{a.openState, a.openStorage, a.openIdentity, a.openLinks, a.openUpdates, a.openPeople, a.openPublic, a.openLevel, a.openDoors} {
+		if err := step(); err != nil {
 			return nil, err
 		}
+	}
+	makeWay()
+	if err := a.listen(); err != nil {
+		return nil, err
 	}
 	return a, nil
 }
@@ -167,8 +206,7 @@ func (a *Appliance) openState() error {
 	if err := finishAnew(a.cfg.Dir, a.log); err != nil {
 		return err
 	}
-	a.key, err = loadKey(a.cfg.Dir)
-	return err
+	return finishAside(a.cfg.Dir, a.log)
 }
 
 func (a *Appliance) openStorage() (err error) {
@@ -214,13 +252,16 @@ func room(dir string) func() (int64, error) {
 
 // openLinks opens the host and the node, and starts what the node stands on.
 func (a *Appliance) openLinks() (err error) {
-	a.host, err = p2p.New(a.cfg.Underlay(p2p.Config{
+	links := p2p.Config{
 		Key: a.key, Port: a.cfg.P2P, ListenIP: a.cfg.Listen, Dir: a.cfg.Dir,
 		MDNS: a.cfg.LAN, PortMap: a.cfg.LAN, MapTCP: a.mapTCP(), Logger: a.log,
 		Strangers: a.cfg.LAN && strangersAllowed(a.cfg.Dir),
-	}))
-	if err != nil {
-		return err
+	}
+	if a.keyless {
+		links = p2p.Config{Key: a.key, Port: a.cfg.P2P, ListenIP: a.cfg.Listen, Logger: a.log}
+	}
+	if a.host, err = p2p.New(a.cfg.Underlay(links)); err != nil {
+		return callersError{err}
 	}
 	if a.peers, err = transport.New(transport.Config{Host: a.host, Logger: a.log}); err != nil {
 		return err
@@ -230,8 +271,8 @@ func (a *Appliance) openLinks() (err error) {
 	a.base = &errgroup.Group{}
 	a.base.Go(func() error { return a.raftLog.Run(ctx) })
 	a.node, err = raftnode.Open(raftnode.Config{
-		Box: a.key.BoxID(), Dir: a.cfg.Dir, Log: a.raftLog, Chunks: a.chunks, Net: a.peers,
-		Logger: a.log, PromoteAfter: a.cfg.PromoteAfter, Known: a.knownBoxes(), Salvaged: a.salvaged,
+		Box: a.id, Dir: a.cfg.Dir, Log: a.raftLog, Chunks: a.chunks, Net: a.peers,
+		Logger: a.log, PromoteAfter: a.cfg.PromoteAfter, Known: a.knownBoxes(), Salvaged: a.salvaged, Remains: a.remains,
 	})
 	if err != nil {
 		return err
@@ -247,22 +288,10 @@ func (a *Appliance) openLinks() (err error) {
 // second; zero is all of it.
 func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 	_ = a.node.Directory(func(v directory.View) error { // without a circle there is no limit
-		limit = v.BoxSettings(a.key.BoxID()).Upload(a.now())
+		limit = v.BoxSettings(a.id).Upload(a.now())
 		return nil
 	})
 	return limit
-}
-
-// knownBoxes are the members of last time, in case the directory here is damaged.
-func (a *Appliance) knownBoxes() (boxes []ident.BoxID) {
-	members, err := circle.Remembered(a.cfg.Dir)
-	if err != nil {
-		a.log.Warn("members of last time", "err", err)
-	}
-	for _, m := range members {
-		boxes = append(boxes, m.Box)
-	}
-	return boxes
 }
 
 func (a *Appliance) openPeople() (err error) {
@@ -274,19 +303,19 @@ func (a *Appliance) openPeople() (err error) {
 	a.circle, err = circle.New(circle.Config{
 		Key: a.key, Dir: a.cfg.Dir, Node: a.node, Host: a.host,
 		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status, Program: a.program(),
+		Belonged: a.remains == raftnode.OfCircle, Last: a.plate.Load().members(),
 	})
 	if err != nil {
 		return err
 	}
-	a.start = a.openStart()
-	if a.cfg.Wifi != nil {
-		a.air = &air{Appliance: a, begun: time.Now()}
+	a.openCard()
+	if !a.keyless {
+		a.useRelays()
 	}
-	a.useRelays()
 	a.host.BringVisitors(a.visitorNames)
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.watch, err = status.New(status.Config{
-		Box: a.key.BoxID(), Node: a.node, Free: a.node.Free, Links: a.host.Links, Logger: a.log,
+		Box: a.id, Node: a.node, Free: a.node.Free, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
 		Outside: a.host.Outside, Outlook: a.host.Outlook, Reach: a.host.ReachOf,
 		Disk:         func() (status.Disk, error) { return status.DiskOf(a.cfg.Dir) },
@@ -305,22 +334,41 @@ func (a *Appliance) openPeople() (err error) {
 		return err
 	}
 	a.drills = drill.New(drill.Config{
-		Box: a.key.BoxID(), Dir: a.cfg.Dir, Net: a.host, Node: a.node, Accounts: a.accounts,
+		Box: a.id, Dir: a.cfg.Dir, Net: a.host, Node: a.node, Accounts: a.accounts,
 		Space: a.spaces().Space, Status: a.watch, Logger: a.log,
 	})
 	return nil
 }
 
-// openStart takes over what the card says.
-func (a *Appliance) openStart() *firstboot.Start {
+// openCard takes over what the card says.
+func (a *Appliance) openCard() {
 	cfg := firstboot.Config{
 		Data: seed.Path(filepath.Join(a.cfg.Dir, statedir.Seed)), Circle: a.circle,
-		Self: a.self, News: a.node.News, Found: a.trouble(), Snag: a.snag, Logger: a.log,
+		Self: a.self, News: a.news, Found: a.trouble(), Snag: a.snag, Logger: a.log,
 	}
 	if a.cfg.Boot != "" {
 		cfg.Card = seed.Dir(a.cfg.Boot)
 	}
-	return firstboot.Open(cfg)
+	a.start = firstboot.Open(cfg)
+	if a.cfg.Wifi != nil {
+		a.air = &air{Appliance: a, begun: time.Now()}
+	}
+}
+
+// news is closed at the next change of the circle; a stand-in has none.
+func (a *Appliance) news() <-chan struct{} {
+	if a.node == nil {
+		return nil
+	}
+	return a.node.News()
+}
+
+// roster is who belongs to the circle, nil where that is not known.
+func (a *Appliance) roster() *roster.State {
+	if a.circle == nil {
+		return nil
+	}
+	return a.circle.Roster()
 }
 
 // trouble is what the start of the system found wrong, a sentence each.
@@ -361,7 +409,7 @@ func (a *Appliance) now() time.Time {
 
 // self is this box in the roster, zero while it is in no circle.
 func (a *Appliance) self() roster.Box {
-	me, _ := a.circle.Roster().Box(a.key.BoxID())
+	me, _ := a.circle.Roster().Box(a.id)
 	return me
 }
 
@@ -372,11 +420,17 @@ func (a *Appliance) Run(ctx context.Context) error {
 	if a.tooOld {
 		return a.awaitUpdate(ctx)
 	}
+	if a.keyless {
+		return a.showFiles(ctx)
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	inner, doorsClosed := context.WithCancel(context.WithoutCancel(ctx)) // what is under way at the doors needs the node
 	group.Go(func() error { return ended("node", a.node.Run(inner)) })
 	group.Go(func() error { return ended("members", a.circle.FollowMembers(inner)) })
-	group.Go(func() error { return ended("card", a.start.Run(inner)) })
+	group.Go(func() error { return ended("card", a.followCard(inner)) })
+	group.Go(func() error { return ended("card", a.heedCard(ctx)) })
+	group.Go(func() error { return ended("name plate", a.keepPlate(ctx)) })
+	group.Go(func() error { return ended("key", a.tellKeyMended(ctx)) })
 	group.Go(func() error { return ended("wifi", a.keepWifi(inner)) })
 	group.Go(func() error { return ended("stick", a.readSticks(inner)) })
 	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
@@ -394,7 +448,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	})
 	group.Go(func() error { return ended("public name", a.servePublic(ctx)) })
 	group.Go(func() error { return ended("old life", a.awaitAnew(ctx)) })
-	a.log.Info("box runs", "box", a.key.BoxID(), "port", a.host.Port())
+	a.log.Info("box runs", "box", a.id, "port", a.host.Port())
 	return group.Wait()
 }
 
@@ -420,6 +474,12 @@ func (a *Appliance) close() {
 		if err := a.base.Wait(); err != nil {
 			a.log.Error("box ends", "err", err)
 		}
+	}
+	if a.node != nil {
+		a.node.Close()
+	}
+	if a.base == nil && a.raftLog != nil {
+		a.raftLog.Close() // it never ran, and has nothing to put down
 	}
 	if a.chunks != nil {
 		if err := a.chunks.Close(); err != nil {

@@ -46,7 +46,7 @@ const (
 	freeClaim = 15 * time.Minute
 )
 
-// openDoors opens the ports of the doors; nothing answers before serveDoors.
+// openDoors opens the socket and makes the pages; nothing answers before serveDoors.
 func (a *Appliance) openDoors() (err error) {
 	a.claimCode = newClaimCode()
 	a.seen = a.cfg.Panel.Screen != nil && panel.Seen(a.cfg.Machine)
@@ -58,7 +58,7 @@ func (a *Appliance) openDoors() (err error) {
 		return nil
 	}
 	cfg := web.Config{
-		Box: a.key.BoxID(), Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
+		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
@@ -75,9 +75,6 @@ func (a *Appliance) openDoors() (err error) {
 	}
 	a.pages, err = web.New(cfg)
 	if err != nil {
-		return fmt.Errorf("open the pages: %w", err)
-	}
-	if a.http, err = net.Listen("tcp", a.cfg.HTTP); err != nil {
 		return fmt.Errorf("open the pages: %w", err)
 	}
 	return nil
@@ -135,7 +132,7 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 	serve := func(l net.Listener, h http.Handler) {
 		group.Go(func() error { return a.serveDoor(ctx, l, h) })
 	}
-	serve(a.socket, a.localDoor())
+	serve(a.socket, a.localGate(a.localDoor()))
 	if a.http != nil {
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
 		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
@@ -218,9 +215,9 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.signOfLife)
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
-	return a.recalled(ctx, &nameDoor{
+	return a.publicGate(a.recalled(ctx, &nameDoor{
 		names: a.public.domain.Names, held: a.public.certs.Has, next: folderProgramsTo(davDoor, mux), soon: http.HandlerFunc(a.pages.Soon),
-	})
+	}))
 }
 
 // folderProgramsTo leads programs that look for a folder to the door that has them, wherever
@@ -301,10 +298,14 @@ func (a *Appliance) localDoor() http.Handler {
 
 // About is what this box says of itself.
 func (a *Appliance) About() api.Box {
-	b := api.Box{
-		ID: a.key.BoxID(), Pages: a.Addr(), Port: a.host.Port(), Addresses: a.host.Addrs(), ClaimCode: a.claimCode,
-		Paper: a.start.HasCode(), Start: api.StartOf(words.English(), a.start.State()), Level: layout.Level,
+	b := api.Box{ID: a.id, Pages: a.Addr(), Level: layout.Level, Stuck: a.Stuck()}
+	if a.host != nil {
+		b.Port, b.Addresses = a.host.Port(), a.host.Addrs()
 	}
+	if !b.Stuck.IsZero() {
+		return b
+	}
+	b.ClaimCode, b.Paper, b.Start = a.claimCode, a.start.HasCode(), api.StartOf(words.English(), a.start.State())
 	if a.start.IsGift() {
 		b.ClaimCode = "" // it opens nothing
 	}

@@ -13,7 +13,7 @@ import (
 // until that stands there, or ctx ends.
 func (a *Appliance) tellHung(ctx context.Context) error {
 	at, hung := layout.ReadHung(a.cfg.Machine)
-	if !hung || a.node.Recall(ctx) != nil {
+	if !hung || !a.awaitRecords(ctx) || a.node.Recall(ctx) != nil {
 		return nil
 	}
 	a.log.Warn("redhen did not answer any more and was started again", "at", at)

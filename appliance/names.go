@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,7 +30,7 @@ func (a *Appliance) labels() (names []string) {
 	if !a.cfg.LAN {
 		return nil
 	}
-	for _, label := range localname.Of(a.circle.Roster()).Box(a.key.BoxID()) {
+	for _, label := range localname.Of(a.circle.Roster()).Box(a.id) {
 		names = append(names, label+".local")
 	}
 	return names
@@ -44,12 +45,8 @@ func (a *Appliance) answerNames(ctx context.Context) error {
 	names := localname.New(a.log, localname.Common)
 	go func() { // ends with ctx
 		for {
-			news := a.node.News()
-			if labels := localname.Of(a.circle.Roster()).Box(a.key.BoxID()); len(labels) > 0 {
-				names.Set(append(labels, localname.Common)...)
-			} else if !a.circle.Claimed() {
-				names.Set(localname.Common, localname.Fresh)
-			}
+			news := a.news()
+			names.Set(a.answersTo()...)
 			select {
 			case <-ctx.Done():
 				return
@@ -58,6 +55,18 @@ func (a *Appliance) answerNames(ctx context.Context) error {
 		}
 	}()
 	return names.Run(ctx)
+}
+
+// answersTo are the labels that lead to this box on the local network.
+func (a *Appliance) answersTo() []string {
+	if !a.claimed() {
+		return []string{localname.Common, localname.Fresh}
+	}
+	labels := localname.Of(a.roster()).Box(a.id)
+	if len(labels) == 0 {
+		labels = a.plate.Load().Labels
+	}
+	return append(slices.Clone(labels), localname.Common)
 }
 
 const (

@@ -110,7 +110,7 @@ func (a *air) SetCountry(typed string) (wrong seed.Part) {
 // password is that of the box's own network. Of a fresh box it is open as long as that may
 // be claimed without a code: nobody is known to have the password either.
 func (a *air) password() string {
-	if !a.circle.Claimed() && time.Since(a.begun) < a.withoutCode() {
+	if !a.claimed() && time.Since(a.begun) < a.withoutCode() {
 		return ""
 	}
 	return a.start.SetupPassword()
@@ -245,5 +245,5 @@ func lead(w http.ResponseWriter, r *http.Request, to string) {
 	http.Redirect(w, r, to, http.StatusFound)
 }
 
-// claimed reports whether the box belongs to somebody.
-func (a *Appliance) claimed() bool { return a.circle.Claimed() }
+// claimed reports whether the box belongs to somebody, or may.
+func (a *Appliance) claimed() bool { return a.circle == nil || a.circle.Claimed() || a.circle.Lacks() }

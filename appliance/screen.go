@@ -55,7 +55,7 @@ func (a *Appliance) showPanel(ctx context.Context) error {
 	var last panel.Screen
 	lit := panel.Unlit
 	for tick := time.NewTicker(lookAgain); ; {
-		news, change := a.node.News(), a.start.Changed()
+		news, change := a.news(), a.start.Changed()
 		screen, light := a.panelNow(ctx)
 		if p.Screen != nil && !reflect.DeepEqual(screen, last) {
 			w, h := p.Screen.Size()
@@ -89,21 +89,23 @@ func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
 	box, w := a.About(), a.screenWords(ctx)
 	box.Start = api.StartOf(w, a.start.State())
 	var report status.Report
-	if box.Claimed {
+	if box.Claimed && !a.tooOld {
 		report, _ = a.watch.Report(words.With(ctx, w)) // without one there is no sentence
 	}
-	link := pageAddress(box.Pages, a.host.Addrs())
+	link := pageAddress(box.Pages, a.addrs())
 	s := panel.Screen{
 		Name: w.Say("brand"), Address: panel.Labelled{Label: w.Say("screen.open"), Value: link}, Code: panel.Labelled{Label: w.Say("screen.code"), Value: box.ClaimCode},
 	}
 	if box.Name != "" {
-		s.Name = box.House
-		if box.Name != box.House {
-			s.Name += ", " + box.Name
-		}
+		s.Name = screenName(box.House, box.Name)
+	} else if name := a.plate.Load().Name; name != "" {
+		s.Name = name
 	}
 	var light panel.Light
 	s.State, light = panelState(w, box, report)
+	if a.tooOld {
+		s.State, light = w.Say("stuck.screen", "head", w.Say("old.waits.head")), panel.Trouble
+	}
 	if len(box.Start.Words) > 0 {
 		s.State += " " + w.Say("screen.words")
 	}
@@ -121,14 +123,37 @@ func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
 	return s, light
 }
 
+func screenName(house, box string) string {
+	if box == house {
+		return house
+	}
+	return house + ", " + box
+}
+
+// addrs are those of the box; a stand-in asks the machine.
+func (a *Appliance) addrs() (list []netip.AddrPort) {
+	if a.host != nil {
+		return a.host.Addrs()
+	}
+	all, _ := net.InterfaceAddrs() // then the screen shows none
+	for _, addr := range all {
+		if p, err := netip.ParsePrefix(addr.String()); err == nil && p.Addr().IsGlobalUnicast() {
+			list = append(list, netip.AddrPortFrom(p.Addr(), 0))
+		}
+	}
+	return list
+}
+
 // screenWords are in the language of whoever keeps the box, else in that of the country of its
 // Wi-Fi: nobody tells a screen who reads it.
 func (a *Appliance) screenWords(ctx context.Context) *words.Words {
-	if r := a.circle.Roster(); r != nil {
-		me, _ := r.Box(a.key.BoxID())
+	if r := a.roster(); r != nil && !a.tooOld {
+		me, _ := r.Box(a.id)
 		if chosen := a.tongues.Of(ctx, me.Keeper); chosen != nil {
 			return chosen
 		}
+	} else if last := words.Named(a.plate.Load().Lang); last != nil {
+		return last
 	}
 	if a.air != nil {
 		return words.Spoken(a.air.Country())
@@ -139,6 +164,8 @@ func (a *Appliance) screenWords(ctx context.Context) *words.Words {
 // panelState says how the box is, in a sentence and by the light.
 func panelState(w *words.Words, b api.Box, r status.Report) (string, panel.Light) {
 	switch {
+	case !b.Stuck.IsZero():
+		return w.Say("stuck.screen", "head", b.Stuck.Head(w)), panel.Trouble
 	case b.Start.Doing == firstboot.Looking, b.Start.Doing == firstboot.Entering, b.Start.Doing == firstboot.Founding, b.Start.Doing == firstboot.Resetting:
 		return b.Start.Sentence, panel.Busy
 	case b.Start.Doing != firstboot.Nothing:

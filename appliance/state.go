@@ -1,9 +1,6 @@
 package appliance
 
 import (
-	"crypto/ed25519"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,12 +8,13 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"redhen/appliance/boxkey"
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 )
 
-// loadKey reads the key of the box, and makes one at the first start.
+// loadKey reads the key of a relay, and makes one at the first start.
 func loadKey(dir string) (ident.Key, error) {
 	path := filepath.Join(dir, statedir.Key)
 	b, err := onefile.Read(path, 4<<10)
@@ -26,19 +24,11 @@ func loadKey(dir string) (ident.Key, error) {
 	case err != nil:
 		return ident.Key{}, fmt.Errorf("read box key: %w", err)
 	}
-	block, _ := pem.Decode(b)
-	if block == nil {
-		return ident.Key{}, fmt.Errorf("read box key: %s is not a PEM file", path)
-	}
-	k, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	key, err := boxkey.Decode(b)
 	if err != nil {
-		return ident.Key{}, fmt.Errorf("read box key: %w", err)
+		return key, fmt.Errorf("read box key %s: %w", path, err)
 	}
-	private, ok := k.(ed25519.PrivateKey)
-	if !ok {
-		return ident.Key{}, fmt.Errorf("read box key: a %T, want Ed25519", k)
-	}
-	return ident.KeyFromSeed(private.Seed())
+	return key, nil
 }
 
 func makeKey(path string) (ident.Key, error) {
@@ -46,11 +36,7 @@ func makeKey(path string) (ident.Key, error) {
 	if err != nil {
 		return ident.Key{}, err
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(ed25519.NewKeyFromSeed(key.Seed()))
-	if err != nil {
-		return ident.Key{}, fmt.Errorf("make box key: %w", err)
-	}
-	if err := onefile.Replace(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})); err != nil {
+	if err := onefile.Replace(path, boxkey.Encode(key)); err != nil {
 		return ident.Key{}, fmt.Errorf("make box key: %w", err)
 	}
 	return key, nil

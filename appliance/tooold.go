@@ -37,6 +37,7 @@ func (a *Appliance) awaitUpdate(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return ended("members", a.circle.FollowMembers(ctx)) })
 	group.Go(func() error { return ended("wifi", a.keepWifi(ctx)) })
+	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
 	group.Go(func() error { return ended("names", a.answerNames(ctx)) })
 	group.Go(func() error { return ended("update", a.updater.Run(ctx)) })
 	group.Go(func() error { return ended("updates of friends", a.takeFromFriends(ctx)) })
@@ -96,14 +97,6 @@ func firstPart(r *http.Request) io.Reader {
 func updateForm(in *words.Words) string {
 	return fmt.Sprintf("<form method=post enctype=multipart/form-data><p><label>%s<br><input type=file name=update accept=.update required></label><p><button>%s</button></form>",
 		html.EscapeString(in.Say("field.update")), html.EscapeString(in.Say("update.button")))
-}
-
-// TooOldPage says on every page of a box that takes no updates that it does not run, and why.
-func TooOldPage() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		in := words.For(r)
-		barePage(w, in, http.StatusServiceUnavailable, in.Say("old.head"), in.Say("old.text"), "")
-	})
 }
 
 // barePage answers with a page that needs nothing of the circle; more is HTML.

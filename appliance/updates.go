@@ -227,7 +227,7 @@ func (a *Appliance) sayUpdate(ctx context.Context, t tried) bool {
 	trial, err := a.updater.OnTrial()
 	about := a.About()
 	if err != nil || trial || !about.Claimed {
-		return err == nil && !trial && !about.Claimed // a fresh box has no diary
+		return err == nil && !trial && about.Stuck.IsZero() // a fresh box has no diary
 	}
 	wishes, err := a.circle.BoxWishes()
 	row := a.whatBecame(t, about, err == nil && wishes.Pinned) // first: nothing is taken again meanwhile
@@ -267,6 +267,9 @@ var (
 func (a *Appliance) healthy(ctx context.Context) error {
 	if a.tooOld {
 		return ErrTooOld
+	}
+	if why := a.Stuck(); !why.IsZero() {
+		return fmt.Errorf("the box is stuck: %s", why.Code)
 	}
 	ctx, end := context.WithTimeout(ctx, 10*time.Second)
 	defer end()

@@ -87,7 +87,7 @@ func (n *Node) Found(ctx context.Context, found directory.Found) error {
 		conf:  &pb.ConfState{Voters: []uint64{1}},
 		boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box},
 	}
-	if err := n.begin(ctx, ident.CircleShard, 1, &first); err != nil {
+	if err := n.begin(ctx, ident.CircleShard, founder, &first); err != nil && !n.isFounding() {
 		return err
 	}
 	out, err := n.Command(ctx, directory.Command{Found: &found})
@@ -323,6 +323,9 @@ func (n *Node) followCircle() {
 		}
 		return nil
 	})
+	if err == nil {
+		err = n.useCounted(placements)
+	}
 	if err != nil {
 		if !errors.Is(err, ErrNoCircle) {
 			n.trouble(ident.CircleShard, err)

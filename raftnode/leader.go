@@ -21,6 +21,9 @@ func (n *Node) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxID, 
 		return box, nil
 	}
 	holders := n.holders(shard)
+	if len(holders) == 0 && n.cfg.Remains == OfCircle {
+		holders = n.keepersOf(shard) // the placements may be what this box has lost
+	}
 	if len(holders) == 0 {
 		if rep := n.replica(shard); rep != nil && rep.failure() == nil {
 			return n.ownLeader(ctx, rep)

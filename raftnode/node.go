@@ -44,6 +44,8 @@ type Config struct {
 
 	FS    vfs.FS        // where the journals are; nil: the operating system's
 	Known []ident.BoxID // boxes to ask when the directory here is damaged
+	// Remains is what the box has of a circle, by RemainsIn and by all else that its caller knows.
+	Remains Remains
 	// Salvaged reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
 	Salvaged     func() (raftlog.Entries, error)
 	Now          func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
@@ -209,7 +211,7 @@ func (n *Node) openAll() error {
 		return fmt.Errorf("open node: %w", err)
 	}
 	// What an earlier run did to the names is on the disk before anything builds on it.
-	if err := errors.Join(n.dropGivenUp(), onefile.SyncNames(dir)); err != nil {
+	if err := errors.Join(n.dropUnfounded(), n.noteNumberless(), n.dropGivenUp(), onefile.SyncNames(dir)); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
 	files, err := os.ReadDir(dir)
@@ -273,6 +275,7 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	n.followCircle()
+	n.spawn(n.findCircle)
 	n.spawn(n.keepPlanning)
 	n.spawn(n.keepTallies)
 	n.spawn(n.bringBranches)

@@ -48,6 +48,9 @@ func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Ha
 		}
 		return tell
 	}
+	if fileThere(n.numberlessPath()) || n.replica(ident.CircleShard) == nil {
+		return ErrNoCircle // nor is it known which spaces the box should have
+	}
 	n.care.uploads.each(false, of(rootUploads))
 	if err := n.neededByBranches(ctx, of(rootBranches)); err != nil {
 		return fmt.Errorf("%s: %w", rootBranches, err)

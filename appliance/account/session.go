@@ -166,6 +166,9 @@ func (c claims) inTime(now time.Time) bool {
 // sign anything under an old date, and a stolen one is in wrong hands: never. One that
 // has parted believes itself, so that nobody is locked out at home.
 func (a *Accounts) trusted(box roster.Box, c claims, now time.Time) bool {
+	if box.ID == "" { // a box that has lost its key signs with one that it alone knows
+		return c.Box == a.cfg.Key.BoxID()
+	}
 	switch box.Status {
 	case roster.StatusActive:
 		return true

@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/firstboot"
 	"redhen/appliance/status"
+	"redhen/appliance/stuck"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 )
@@ -35,6 +36,8 @@ type Box struct {
 	// Gift says that the box is kept by its giver until somebody receives it.
 	Gift  bool  `json:"gift,omitempty"`
 	Start Start `json:"start,omitzero"`
+	// Stuck says why the box cannot do its work. It then tells nothing of a circle, and cannot be claimed.
+	Stuck stuck.Reason `json:"stuck,omitzero"`
 	// Level is what this redhen reads at most, Agreed what the circle has agreed to keep.
 	Level  uint64 `json:"level,omitempty"`
 	Agreed uint64 `json:"agreed,omitempty"`

@@ -71,6 +71,9 @@ func (c *Client) noAnswer(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if why, ok := readNotice(c.dir); ok {
+		return StuckError(why)
+	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.Is(err, fs.ErrNotExist) {
 		return &Error{CodeNoBox, fmt.Sprintf("No box runs on %s. Nothing was changed. Start one with: redhen run --state %s", c.dir, c.dir)}
 	}

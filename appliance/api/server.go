@@ -92,6 +92,7 @@ func New(cfg Config) http.Handler {
 	handle("PUT /v1/strangers", s.setStrangers)
 	s.nameRoutes(handle)
 	handle("PUT /v1/names", s.rename)
+	handle("POST /v1/anew", notStuck)
 	handle("POST /v1/found", s.found)
 	mux.HandleFunc("POST /v1/join", s.join)
 	handle("GET /v1/invites", s.invites)

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/letters"
+	"redhen/provision/p2p"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode"
@@ -56,7 +57,7 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// Config is what a Circle stands on; all fields but Now and Program are needed, Status by Retire alone.
+// Config is what a Circle stands on; all fields but Now, Program and the last two are needed, Status by Retire alone.
 type Config struct {
 	Key      ident.Key
 	Dir      string // where tickets are kept
@@ -68,6 +69,9 @@ type Config struct {
 	Logger   *slog.Logger
 	Status   func(context.Context) (raftnode.Status, error) // what this box knows of itself
 	Now      func() time.Time                               // nil: time.Now
+
+	Belonged bool         // the box's disk says that it was in a circle
+	Last     []p2p.Member // whom to ask for the directory where the members of last time are not known
 }
 
 // Circle takes people's decisions. It is safe for concurrent use.
@@ -83,6 +87,7 @@ type Circle struct {
 	ahead    atomic.Pointer[roster.State] // told by others, and on its way to the directory here; nil: none
 	nudge    chan struct{}                // capacity 1: ahead changed
 	entered  atomic.Bool                  // this box was let in, though its directory may not be here yet
+	belonged atomic.Bool                  // this box was in a circle, whatever its directory says now
 	left     atomic.Bool                  // this box has left, though its directory may not say so yet
 }
 
@@ -92,6 +97,7 @@ func New(cfg Config) (*Circle, error) {
 		cfg.Now = time.Now
 	}
 	c := &Circle{cfg: cfg, log: cfg.Logger, nudge: make(chan struct{}, 1)}
+	c.belonged.Store(cfg.Belonged)
 	return c, c.openDesk()
 }
 
@@ -123,7 +129,7 @@ func (p Place) clean() Place {
 func (c *Circle) Found(ctx context.Context, name string, place Place, keeper Person) error {
 	c.entering.Lock()
 	defer c.entering.Unlock()
-	if c.Claimed() || c.entered.Load() {
+	if letIn, _ := Remembered(c.cfg.Dir); c.taken() || len(letIn) > 0 { // a damaged list is none
 		return ErrInCircle
 	}
 	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.CleanName(keeper.Login), keeper.FullName, keeper.Password)
@@ -149,7 +155,14 @@ func (c *Circle) Found(ctx context.Context, name string, place Place, keeper Per
 	return nil
 }
 
-// Claimed reports whether this box is in a circle.
+// Lacks reports whether this box is in a circle whose records it cannot read.
+func (c *Circle) Lacks() bool { return c.belonged.Load() && !c.Claimed() }
+
+// taken reports whether this box may neither begin a circle nor enter one.
+func (c *Circle) taken() bool { return c.belonged.Load() || c.entered.Load() || c.Claimed() }
+
+// Claimed reports whether the records here say that this box is in a circle. Where they do not, it may
+// still be no new one: see Lacks.
 func (c *Circle) Claimed() bool {
 	return c.cfg.Node.Directory(func(v directory.View) error {
 		if v.Roster() == nil {

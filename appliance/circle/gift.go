@@ -108,7 +108,7 @@ func (c *Circle) ways(t ticket.Ticket) (list []seed.Way) {
 // JoinGift brings this box into the circle that a seed names, kept by the giver for
 // now. Otherwise it is as Join.
 func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.Progress)) error {
-	if c.Claimed() || c.entered.Load() {
+	if c.taken() {
 		return &pair.Refusal{Code: pair.InCircle}
 	}
 	t, err := ticket.Parse(string(s.Ticket))

@@ -64,6 +64,9 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 	if err != nil {
 		c.log.Warn("members of last time", "err", err)
 	}
+	if len(last) == 0 && c.Lacks() {
+		last = c.cfg.Last
+	}
 	if len(last) > 0 { // without any the host would forget where everybody is
 		if err := c.cfg.Host.SetMembers(last); err != nil {
 			return fmt.Errorf("members: %w", err)
@@ -114,6 +117,7 @@ func (c *Circle) tellHost() error {
 	if r == nil {
 		return nil
 	}
+	c.belonged.Store(true)
 	if err := c.cfg.Host.SetDeparted(departed(r)); err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func (c *Circle) Join(ctx context.Context, text string, place Place, keeper Pers
 
 // ask has the inviter let this box in.
 func (c *Circle) ask(ctx context.Context, text string, place Place, keeper Person, progress func(pair.Progress)) (w pair.Welcome, err error) {
-	if c.Claimed() || c.entered.Load() {
+	if c.taken() {
 		return w, &pair.Refusal{Code: pair.InCircle}
 	}
 	t, err := ticket.Parse(text)
@@ -124,7 +124,7 @@ func (c *Circle) enter(ctx context.Context, w pair.Welcome) error {
 	}
 	c.entering.Lock()
 	defer c.entering.Unlock()
-	if c.Claimed() || c.entered.Load() {
+	if c.taken() {
 		return &pair.Refusal{Code: pair.InCircle} // somebody began one here meanwhile
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {

@@ -51,7 +51,7 @@ func (p *peeking) join() (done func()) {
 
 // Peek tells where an invite leads. Nobody is asked for anything, and nothing is changed.
 func (c *Circle) Peek(ctx context.Context, text string) (pair.Seen, error) {
-	if c.Claimed() || c.entered.Load() {
+	if c.taken() {
 		return pair.Seen{}, ErrInCircle
 	}
 	t, err := ticket.Parse(text)

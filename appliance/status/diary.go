@@ -21,6 +21,7 @@ const (
 	whatChecked  = "box-checked"     // house, box, bytes, bad, lists, left
 	whatUpdated  = "box-updated"     // box, house, release
 	whatFellBack = "box-update-back" // box, house, release, pause in hours
+	whatKey      = "key-mended"      // box, house
 	whatHung     = "box-hung"        // box, house
 
 	whatAdmitted = "box-admitted"

@@ -105,6 +105,11 @@ func Hung(key, box, house string) directory.Entry {
 	return entry(whatHung, key, "box", box, "house", house)
 }
 
+// KeyMended is the row of a box that found its key again. key tells it from all others.
+func KeyMended(key, box, house string) directory.Entry {
+	return entry(whatKey, key, "box", box, "house", house)
+}
+
 // Say writes a row into the diary, once however often it is said.
 func (w *Watch) Say(ctx context.Context, e directory.Entry) error {
 	id := sha256.Sum256([]byte("redhen diary " + e.What + " " + e.About["key"]))

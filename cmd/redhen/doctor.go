@@ -35,6 +35,9 @@ func (a *app) doctorCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !box.Stuck.IsZero() {
+				return api.StuckError(box.Stuck)
+			}
 			f := findings{Box: box}
 			if box.Claimed {
 				r, err := a.box().Status(cmd.Context())

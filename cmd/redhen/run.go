@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"strings"
@@ -19,13 +18,13 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/api"
-	"redhen/appliance/words"
+	"redhen/appliance/stuck"
+	"redhen/appliance/update"
 	"redhen/board"
 	"redhen/board/clock"
 	"redhen/board/panel"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
-	"redhen/raftnode"
 	"redhen/raftnode/raftlog"
 )
 
@@ -152,36 +151,20 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	return a.serve(ctx, cfg, f)
 }
 
-// serve runs the box in this process, once more whenever it begins anew, or finds itself too old.
+// serve runs the box in this process. It tells of the first start, and of those that differ in whether it is stuck.
 func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error {
-	for told := false; ; {
-		box, err := appliance.Open(cfg)
-		if errors.Is(err, appliance.ErrTooOld) && f.http != "" {
-			a.showTooOld(ctx, f.http)
+	var last *api.Box
+	err := appliance.Serve(ctx, cfg, func(about api.Box) error {
+		if last != nil && (a.json || last.Stuck.Code == about.Stuck.Code) {
+			return nil
 		}
-		if err != nil {
-			return openWords(err, f)
-		}
-		if about := box.About(); !told {
-			told = true
-			if err := a.show(about, func(w io.Writer) { a.tellStart(w, about) }); err != nil {
-				return err
-			}
-		}
-		if err := box.Run(ctx); !errors.Is(err, raftnode.ErrAnew) && !errors.Is(err, appliance.ErrTooOld) {
-			return restarted(err, cfg.Update)
-		}
+		last = &about
+		return a.show(about, func(w io.Writer) { a.tellStart(w, about) })
+	})
+	if err != nil && (last == nil || !last.Stuck.IsZero()) && !errors.Is(err, update.ErrRestart) {
+		return openWords(err, f)
 	}
-}
-
-// showTooOld says on the pages why the box does not run, until ctx ends.
-func (a *app) showTooOld(ctx context.Context, at string) {
-	fmt.Fprintln(a.err, words.English().Say("old.text"))
-	srv := &http.Server{Addr: at, Handler: appliance.TooOldPage(), ReadHeaderTimeout: 15 * time.Second}
-	defer context.AfterFunc(ctx, func() { srv.Close() })()
-	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-		fmt.Fprintln(a.err, "redhen:", err)
-	}
+	return restarted(err, cfg.Update)
 }
 
 // openPanel takes over the screen and the light of this machine; off gives them back.
@@ -210,6 +193,10 @@ func openPanel(log *slog.Logger) (p appliance.Panel, off func()) {
 func (a *app) tellStart(w io.Writer, b api.Box) {
 	if b.Pages != "" {
 		fmt.Fprintln(w, "The pages are at", pageLink(b.Pages))
+	}
+	if !b.Stuck.IsZero() {
+		fmt.Fprintln(w, api.StuckError(b.Stuck))
+		return
 	}
 	for _, p := range b.Start.Problems {
 		fmt.Fprintln(w, "About the card:", p)
@@ -258,7 +245,7 @@ func openWords(err error, f runFlags) error {
 	}
 	switch {
 	case errors.Is(err, appliance.ErrTooOld):
-		return say("too-old", "%s", words.English().Say("old.text"))
+		return api.StuckError(stuck.Reason{Code: stuck.TooOld})
 	case errors.Is(err, appliance.ErrInUse):
 		return say("in-use", "A box runs on this state directory already. Nothing was changed. Use that one, or name another directory with --state.")
 	case errors.Is(err, p2p.ErrPortTaken):

@@ -30,10 +30,10 @@ func (a *app) statusCommand() *cobra.Command {
 	}
 }
 
-// startWords says of a box that is in no circle yet what its card has it do.
+// startWords says of a box that is in no circle yet what its card has it do; --json shows one that is stuck, too.
 func (a *app) startWords(ctx context.Context, noReport error) error {
 	box, err := a.box().Box(ctx)
-	if err != nil || box.Start.IsZero() {
+	if err != nil || box.Start.IsZero() && box.Stuck.IsZero() {
 		return noReport
 	}
 	if a.json {

@@ -46,6 +46,10 @@ func Kinds() []Kind {
 	)
 	return []Kind{
 		{Name: "key", Pattern: Key, What: "the box's key: PKCS #8 in PEM, as openssl reads it"},
+		{Name: "spare key", Pattern: SpareKey, What: "the same once more"},
+		{Name: "key aside", Pattern: Key + aside, What: "a key file that did not hold the box's key"},
+		{Name: "plate", Pattern: Plate, What: "the box's names and friends, signed, for when the directory cannot be read"},
+		{Name: "former", Pattern: Former + "*", What: "a folder with all that the box had when it was stuck and began anew"},
 
 		{Name: "log", Pattern: Log + "/*" + DotSegment, What: "a segment of the raft log of all replicas"},
 		{Name: "log aside", Pattern: Log + aside + "/*" + DotSegment, What: "a segment of a log that was found damaged"},
@@ -57,6 +61,7 @@ func Kinds() []Kind {
 
 		{Name: "counts", Pattern: Shards + "/" + Counts, What: "where the logs of the other boxes were known to end", Note: ForAWhile},
 		{Name: "used", Pattern: shard + DotUsed, What: "the highest replica number that the box gave up", Note: ForAWhile},
+		{Name: "numberless", Pattern: Shards + "/" + Numberless, What: "says that the box has lost its notes of used numbers"},
 		{Name: "lost", Pattern: state + DotLost, What: "says that a replica's votes are lost"},
 		{Name: "reset", Pattern: state + DotReset, What: "the index at which a replica's log is about to begin anew"},
 		{Name: "era", Pattern: shard + DotEra, What: "an era that is about to begin", Note: ForAWhile},
@@ -112,6 +117,9 @@ func spare(l Life) Kind {
 
 // KindOf returns the kind of the file with a path below the state directory, written with slashes.
 func KindOf(file string) (k Kind, known bool) {
+	if strings.HasPrefix(file, Former) {
+		file, _, _ = strings.Cut(file, "/")
+	}
 	if whole, is := strings.CutSuffix(file, DotNew); is {
 		if k, known = KindOf(whole); known {
 			k = spare(k.Life)

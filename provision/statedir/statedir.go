@@ -7,6 +7,8 @@ package statedir
 // Names in the state directory itself. [Kinds] says what each is.
 const (
 	Key       = "box.key"
+	SpareKey  = "spare.key"
+	Plate     = "plate"
 	Members   = "members"
 	Addresses = "addresses"
 	Tickets   = "tickets"
@@ -33,12 +35,14 @@ const (
 	Journals = "journal"
 	Chunks   = "chunks"
 	Updates  = "update"
+	Former   = "former-" // a day follows
 )
 
 // Names in Shards.
 const (
-	Counts = "counts"
-	Way    = "way"
+	Counts     = "counts"
+	Way        = "way"
+	Numberless = "numberless"
 )
 
 // Names in Chunks, beside a folder for each first byte of a hash.

@@ -141,6 +141,15 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	return b, nil
 }
 
+// Boxes returns those of which the book in dir has a record, its own box among them; none where it cannot be read.
+func Boxes(dir string) []ident.BoxID {
+	b := &Book{entries: map[ident.BoxID]entry{}}
+	if raw, err := onefile.Read(filepath.Join(dir, statedir.Addresses), MaxBytes); err != nil || b.load(raw) != nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(b.entries))
+}
+
 func (b *Book) load(raw []byte) error {
 	var records [][]byte
 	if err := wire.Unmarshal(raw, &records); err != nil {

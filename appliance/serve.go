@@ -1,0 +1,193 @@
+package appliance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/api"
+	"redhen/appliance/boxkey"
+	"redhen/appliance/stuck"
+	"redhen/appliance/update"
+	"redhen/raftnode"
+)
+
+// Serve runs a box until ctx ends, once more whenever it begins anew. While it cannot start or go on, a stand-in
+// says why at its doors, on its screen and by its light, and it is tried again. Started is told of each of
+// them once its ports are open.
+//
+// Serve ends with update.ErrRestart; with what whoever started it has to mend: a port, an address, ErrInUse;
+// and with whatever ends a release on trial, so that the one before comes back. A box that is too old
+// ends with ErrTooOld: when ctx does, and at once where it has no pages.
+func Serve(ctx context.Context, cfg Config, started func(api.Box) error) error {
+	if err := cfg.validate(); err != nil {
+		return err
+	}
+	s := &service{cfg: cfg, started: started, relieve: func() {}}
+	defer func() { s.relieve() }()
+	for ctx.Err() == nil {
+		code, err := s.try(ctx)
+		switch {
+		case errors.Is(err, raftnode.ErrAnew), code == stuck.Stopped && errors.Is(err, ErrTooOld):
+			continue
+		case err == nil || ctx.Err() != nil || s.endsWith(err):
+			return err
+		}
+		if err := s.halt(ctx, reasonOf(err, code)); err != nil {
+			return err
+		}
+		if ctx.Err() != nil && errors.Is(err, ErrTooOld) {
+			return err
+		}
+	}
+	return nil
+}
+
+// service is a box through its starts.
+type service struct {
+	cfg     Config
+	started func(api.Box) error
+	standIn *Appliance    // nil while there is none
+	relieve func()        // ends it
+	pause   time.Duration // before the last try
+}
+
+// callersError is one that no further try mends: whoever started the box has to.
+type callersError struct{ error }
+
+func (e callersError) Unwrap() error { return e.error }
+
+// ranWell is how long a box must have run for its end not to count as one of a row.
+const ranWell = 10 * time.Minute
+
+// try opens the box and runs it; the code tells which of them ended.
+func (s *service) try(ctx context.Context) (stuck.Code, error) {
+	a, err := open(s.cfg, s.relieve)
+	if err != nil {
+		return stuck.NoStart, err
+	}
+	if err := s.tell(a); err != nil {
+		a.close()
+		return stuck.NoStart, err
+	}
+	begun := time.Now()
+	err = a.Run(ctx)
+	if time.Since(begun) > ranWell {
+		s.pause = 0
+	}
+	return stuck.Stopped, err
+}
+
+// tell tells of a start. The pages stay where they were told to be, also where any port would do.
+func (s *service) tell(a *Appliance) error {
+	if _, port, _ := net.SplitHostPort(s.cfg.HTTP); port == "0" {
+		s.cfg.HTTP = a.Addr()
+	}
+	if err := s.started(a.About()); err != nil {
+		return callersError{err}
+	}
+	return nil
+}
+
+func (s *service) endsWith(err error) bool {
+	_, callers := errors.AsType[callersError](err)
+	if callers || errors.Is(err, ErrInUse) || errors.Is(err, ErrPublicDoor) || errors.Is(err, update.ErrRestart) {
+		return true
+	}
+	if s.cfg.Update == nil {
+		return errors.Is(err, ErrTooOld) && s.cfg.HTTP == ""
+	}
+	trial, err := s.cfg.Update.System.OnTrial()
+	return trial && err == nil // else it is not confirmed either, and goes when its time is up
+}
+
+func reasonOf(err error, code stuck.Code) stuck.Reason {
+	switch {
+	case errors.Is(err, ErrTooOld):
+		code = stuck.TooOld
+	case errors.Is(err, boxkey.ErrLost):
+		code = stuck.KeyAndRecords
+	}
+	return stuck.By(err, code)
+}
+
+// halt has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
+func (s *service) halt(ctx context.Context, why stuck.Reason) error {
+	unlock, err := lock(s.cfg.Dir)
+	if errors.Is(err, ErrInUse) {
+		return err
+	}
+	if err == nil {
+		defer unlock()
+	}
+	if s.standIn == nil || s.standIn.Stuck() != why {
+		s.cfg.Logger.Error("box is stuck, and tries again", "err", why.Detail)
+	}
+	if s.standIn == nil {
+		if err := s.standBy(ctx, why, err == nil); err != nil {
+			return err
+		}
+	}
+	s.standIn.halted.Store(&why)
+	s.pause = min(cmp.Or(2*s.pause, s.cfg.TryAgain), 6*s.cfg.TryAgain)
+	select {
+	case <-ctx.Done():
+	case <-s.standIn.anew:
+	case <-time.After(s.pause):
+	}
+	return nil
+}
+
+// standBy starts a stand-in: a box that has nothing but its doors, its radio and its panel. Only
+// with the lock is the socket its own to take.
+func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool) error {
+	a, p := newAppliance(s.cfg), readPlate(s.cfg.Dir)
+	a.halted.Store(&why)
+	a.plate.Store(&p)
+	ctx, end := context.WithCancel(ctx)
+	var group errgroup.Group // no part ends the others
+	s.standIn, s.relieve = a, sync.OnceFunc(func() {
+		end()
+		if err := group.Wait(); err != nil {
+			a.log.Warn("stand-in", "err", err)
+		}
+		s.standIn = nil
+	})
+	if notice, err := api.ListenNotice(a.cfg.Dir); err == nil {
+		group.Go(func() error { api.ServeNotice(ctx, notice, a.Stuck); return nil })
+	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
+		return ErrInUse
+	}
+	if err := a.listen(); err != nil {
+		return err
+	}
+	a.openCard()
+	if a.http != nil {
+		group.Go(func() error { return a.serveDoor(ctx, a.http, a.air.atDoor(a.publicGate(nil), a.claimed)) })
+	}
+	if locked {
+		if socket, err := a.cfg.Socket(a.cfg.Dir); err == nil { // else there is the notice
+			group.Go(func() error { return a.serveDoor(ctx, socket, a.localGate(nil)) })
+		}
+	}
+	a.beFound(ctx, &group)
+	return s.tell(a)
+}
+
+// listen opens the port of the pages, where there are any.
+func (a *Appliance) listen() (err error) {
+	if a.cfg.HTTP == "" {
+		return nil
+	}
+	if a.http, err = net.Listen("tcp", a.cfg.HTTP); err != nil {
+		return callersError{fmt.Errorf("open the pages: %w", err)}
+	}
+	return nil
+}

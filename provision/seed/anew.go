@@ -1,0 +1,18 @@
+package seed
+
+import (
+	"errors"
+	"strings"
+)
+
+// TakeAnew reports whether a card has a redhen-anew.txt, by which its keeper asks a damaged box to
+// begin anew, and removes it. With an error it may still be there.
+func TakeAnew(card Folder) (asked bool, err error) {
+	names, err := card.Names()
+	for _, name := range names {
+		if !strings.HasPrefix(name, ".") && bare(stem(name)) == "redhenanew" {
+			asked, err = true, errors.Join(err, card.Remove(name))
+		}
+	}
+	return asked, err
+}

@@ -1,0 +1,76 @@
+package raftnode
+
+import (
+	"context"
+	"path/filepath"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
+	"redhen/raftnode/directory"
+)
+
+// A box that was in a circle and has lost its states with the notes beside them does not know which numbers
+// it has used. The others tell it under which ones they count it, and it takes all of those for used: none of
+// them begins as if it had never voted (createAgain).
+
+func (n *Node) numberlessPath() string {
+	return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Numberless)
+}
+
+// noteNumberless notes that durably, before the circle's shard is here again and hides it.
+func (n *Node) noteNumberless() error {
+	states, err := n.stateFiles()
+	if err != nil || n.cfg.Remains != OfCircle || len(states) > 0 && states[0].shard == ident.CircleShard || n.usedNumber(ident.CircleShard) > 0 {
+		return err
+	}
+	return onefile.Replace(n.numberlessPath(), []byte("this box does not know which numbers it has used\n"))
+}
+
+// useCounted takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
+func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) error {
+	if !fileThere(n.numberlessPath()) || len(placements) == 0 {
+		return nil
+	}
+	for shard, p := range placements {
+		if n.replica(shard) != nil {
+			continue
+		}
+		if err := n.useNumber(shard, numberOf(p, n.cfg.Box)); err != nil {
+			return err
+		}
+	}
+	return onefile.Remove(n.numberlessPath())
+}
+
+// findCircle asks the others, until a box that was in a circle holds a replica of its shard again.
+func (n *Node) findCircle(ctx context.Context) {
+	for n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
+		err := n.holdAsCounted(ctx)
+		if err == nil {
+			return
+		}
+		n.log.Debug("records of the circle not to be had now", "err", err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(debtRetry):
+		}
+	}
+}
+
+func (n *Node) holdAsCounted(ctx context.Context) error {
+	p, err := n.askPlacement(ctx, ident.CircleShard)
+	if err != nil {
+		return err
+	}
+	id := numberOf(p, n.cfg.Box)
+	if id == 0 {
+		return errNotCounted
+	}
+	if err := n.useNumber(ident.CircleShard, id); err != nil {
+		return err
+	}
+	return n.begin(ctx, ident.CircleShard, id, nil)
+}
