@@ -11,6 +11,7 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/raftnodetest"
 )
 
 func TestAFullHousePassesBytesOn(t *testing.T) {
@@ -130,6 +131,17 @@ func TestNoCommandWaitsForEver(t *testing.T) {
 		defer time.AfterFunc(time.Minute, end).Stop()
 		if _, err := w.a.Node.Command(ctx, directory.Command{SetBox: &directory.SetBox{}}); !errors.Is(err, raftnode.ErrApart) || ctx.Err() != nil {
 			w.Errorf("%v; the caller: %v", err, ctx.Err())
+		}
+	})
+}
+
+func TestBytesPassToOldBoxes(t *testing.T) {
+	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		w := tight{t, ctx, c, c.Box("a"), newSpace(t, ctx, c, 3)}
+		w.a.SetRoom(0)
+		w.fits(noise(1, unit), unit)
+		if err := w.a.Node.Space(w.files).Fits(ctx, w.a.Account, 10e9); !errors.Is(err, raftnode.ErrOldBox) {
+			t.Errorf("very much, for boxes that do not tell their room: %v", err)
 		}
 	})
 }
