@@ -27,7 +27,7 @@ func (a *Appliance) BeginAnew() error {
 	if !a.circle.Left() && !a.circle.Alone() {
 		return circle.ErrInCircle
 	}
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), []byte("everything of the old circle is removed\n")); err != nil {
+	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), anewNote(a.id)); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
 	a.endLife()
@@ -61,6 +61,10 @@ func finishAnew(dir string, log *slog.Logger) error {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("begin anew: %w", err)
+	}
+	if !meantAnew(dir) {
+		log.Warn("note to begin anew is not for this box", "err", onefile.Remove(note))
+		return nil
 	}
 	for _, name := range statedir.OfCircle.Tops() {
 		if err := removeAll(filepath.Join(dir, name)); err != nil {

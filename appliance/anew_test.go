@@ -58,7 +58,7 @@ func TestTheOldLifeIsRemoved(t *testing.T) {
 	stays := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", Setup: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	was := stays
 	was.Circle, was.House, was.Keeper, was.Reset.Wanted = "Hens", "Mill Lane", "anna", true
-	if err := errors.Join(seed.Save(data, was), onefile.Replace(filepath.Join(dir, statedir.Anew), nil), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+	if err := errors.Join(seed.Save(data, was), onefile.Replace(filepath.Join(dir, statedir.Anew), []byte(anewText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time nothing is to be done

@@ -1,11 +1,16 @@
 package appliance
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"strings"
 
+	"redhen/appliance/boxkey"
+	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 )
 
 // mendNotes puts the notes right that have gone bad, before anybody reads them.
@@ -28,4 +33,24 @@ func switchedOn(path string) bool {
 
 func setSwitch(path string, on bool) error {
 	return onefile.Keep(path, []byte(map[bool]string{true: "on\n", false: "off\n"}[on]))
+}
+
+// anewText is all that a release of level 1 notes when a box begins anew.
+const anewText = "everything of the old circle is removed\n"
+
+func anewNote(box ident.BoxID) []byte { return []byte(string(box) + ": " + anewText) }
+
+// meantAnew reports whether the note to begin anew is for the box that is here. One that is back from
+// an earlier life, or damaged, removes nothing. The keys go first: without any, the removing has begun.
+func meantAnew(dir string) bool {
+	note, _ := onefile.Read(filepath.Join(dir, statedir.Anew), 1<<10) // what cannot be read names no box
+	begun := true
+	for _, name := range []string{statedir.Key, statedir.SpareKey} {
+		b, err := onefile.Read(filepath.Join(dir, name), 4<<10)
+		begun = begun && errors.Is(err, fs.ErrNotExist)
+		if key, err := boxkey.Decode(b); err == nil && bytes.Equal(note, anewNote(key.BoxID())) {
+			return true
+		}
+	}
+	return begun || string(note) == anewText
 }
