@@ -80,7 +80,11 @@ func (p Past) after(f Facts, t *tally) Past {
 				next.fresh[sp.ID] = min(since, f.Now.UnixMilli())
 			}
 		}
-		if s, ok := stuckNow(f, t, lead); ok {
+		s, ok := stuckNow(f, t, lead)
+		if !known {
+			s, ok = stuckUnled(f, t, sp.ID)
+		}
+		if ok {
 			if was, ok := p.stuck[sp.ID]; ok && was.applied == s.applied && was.bytes == s.bytes && was.all == s.all {
 				s.since = was.since
 			}
