@@ -182,6 +182,9 @@ func (s *Space) Stats(ctx context.Context) (catalog.Stats, error) {
 // ask answers from this box's replica, else from the first other one that can. A
 // replica that is about to begin, or moves, is waited for a little.
 func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
+	if s.hopeless(ctx) {
+		return readReply{}, ErrApart
+	}
 	q.Shard = s.id
 	patience, end := context.WithTimeout(ctx, readRetryFor)
 	defer end()

@@ -221,8 +221,7 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	if !damaged && !errors.Is(err, chunk.ErrMissing) {
 		return nil, err
 	}
-	from := s.n.sources(s.id, nil)
-	b, fetchErr := s.n.exchange.Get(ctx, from, h)
+	b, fetchErr := s.fetchChunk(ctx, h)
 	if fetchErr != nil {
 		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
 	}

@@ -18,7 +18,7 @@ const hedge = 1500 * time.Millisecond
 // when all of them were reached and none has it.
 func (x *Exchange) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	err = x.patiently(ctx, func() (bool, error) {
-		b, err = x.getFromAny(ctx, from, h)
+		b, err = x.TryGet(ctx, from, h)
 		if errors.Is(err, chunk.ErrMissing) {
 			err = final{err}
 		}
@@ -30,8 +30,8 @@ func (x *Exchange) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b
 	return b, nil
 }
 
-// getFromAny asks every holder once.
-func (x *Exchange) getFromAny(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
+// TryGet is Get that asks every holder once.
+func (x *Exchange) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends those that are still asked
 	type result struct {
