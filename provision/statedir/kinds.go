@@ -89,6 +89,8 @@ func Kinds() []Kind {
 		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached", Note: Lasting},
 		{Name: "tickets", Pattern: Tickets, What: "the secrets of the invites that this box made", Note: Lasting},
 		{Name: "copies", Pattern: Copies, What: "when each house had everything last", Note: Lasting},
+		{Name: "logouts", Pattern: Logouts, What: "the sessions that were ended at this box; the directory has them, too", Note: Lasting},
+		{Name: "logins", Pattern: Logins, What: "hashes of the addresses at which people logged in", Note: Lasting},
 		{Name: "pick", Pattern: Pick, What: "with which branch of the circle the keeper goes on", Note: Lasting},
 		{Name: "drill", Pattern: Drill, What: "the report of the last fire drill", Note: Lasting},
 		{Name: "relays", Pattern: Relays, What: "the rented relays that the keeper named, a line for each", Note: Lasting},

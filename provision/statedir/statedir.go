@@ -13,6 +13,8 @@ const (
 	Addresses = "addresses"
 	Tickets   = "tickets"
 	Copies    = "copies"
+	Logouts   = "logouts"
+	Logins    = "logins"
 	Pick      = "pick"
 	Drill     = "drill"
 	Relays    = "relays"
