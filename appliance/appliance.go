@@ -28,6 +28,7 @@ import (
 	"redhen/appliance/firstboot"
 	"redhen/appliance/home"
 	"redhen/appliance/lan"
+	"redhen/appliance/logout"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
@@ -121,6 +122,7 @@ type Appliance struct {
 	peers    *transport.Peers
 	node     *raftnode.Node
 	accounts *account.Accounts
+	logouts  *logout.Book
 	circle   *circle.Circle
 	home     *home.Home
 	watch    *status.Watch
@@ -296,7 +298,10 @@ func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 
 func (a *Appliance) openPeople() (err error) {
 	hasher := account.NewHasher(account.Cost{})
-	a.accounts, err = account.New(account.Config{Key: a.key, Directory: a.node, Hasher: hasher, Logger: a.log})
+	a.logouts = logout.Open(logout.Config{Box: a.key.BoxID(), Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
+	a.accounts, err = account.New(account.Config{
+		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins), Logger: a.log,
+	})
 	if err != nil {
 		return err
 	}
@@ -434,6 +439,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("wifi", a.keepWifi(inner)) })
 	group.Go(func() error { return ended("stick", a.readSticks(inner)) })
 	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
+	group.Go(func() error { return ended("log-outs", a.logouts.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })
 	group.Go(func() error { return ended("hang", a.tellHung(ctx)) })

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/api"
 	"redhen/appliance/dav"
 	"redhen/appliance/firstboot"
+	"redhen/appliance/ingress"
 	"redhen/appliance/lan"
 	"redhen/appliance/linger"
 	"redhen/appliance/passkey"
@@ -174,6 +175,9 @@ func (a *Appliance) serveDoor(ctx context.Context, l net.Listener, h http.Handle
 
 // withSource notes where a request comes from, for the slowing of guesses.
 func withSource(ctx context.Context, c net.Conn) context.Context {
+	if ingress.Brought(c) {
+		ctx = account.Brought(ctx)
+	}
 	if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
 		return account.WithSource(ctx, from.Addr().Unmap())
 	}

@@ -321,10 +321,9 @@ func (a *Appliance) serves(ctx context.Context) error {
 func (a *Appliance) keepersOnly() func(http.ResponseWriter, *http.Request) bool {
 	auth := dav.NewPasswords(a.accounts, account.Realm, nil)
 	return func(w http.ResponseWriter, r *http.Request) bool {
-		who, ok := auth.Authenticate(w.Header(), r)
-		if !ok {
-			w.WriteHeader(http.StatusUnauthorized)
-			fmt.Fprintln(w, words.For(r).Say("update.who"))
+		who, err := auth.Authenticate(w.Header(), r)
+		if err != nil {
+			dav.Refuse(w, words.For(r), err, "update.who")
 			return false
 		}
 		if roster := a.circle.Roster(); roster != nil {

@@ -13,12 +13,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
+	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
+	"redhen/appliance/guess"
+	"redhen/appliance/logout"
 	"redhen/provision/ident"
 	"redhen/provision/letters"
 	"redhen/raftnode/directory"
@@ -46,6 +49,27 @@ func (e *SlowError) Error() string {
 	return fmt.Sprintf("account: too many wrong passwords, wait %s", e.Wait.Round(time.Second))
 }
 
+// MustWait reports whether err says that a password was not looked at, and how long to
+// wait then: whole seconds, at least one.
+func MustWait(err error) (time.Duration, bool) {
+	if slow, ok := errors.AsType[*SlowError](err); ok {
+		return max(time.Second, (slow.Wait + time.Second - 1).Truncate(time.Second)), true
+	}
+	return busyWait, errors.Is(err, ErrBusy)
+}
+
+// RetryAfter is MustWait for a door, which then answers 429: it sets the header of that name.
+func RetryAfter(h http.Header, err error) bool {
+	wait, ok := MustWait(err)
+	if ok {
+		h.Set("Retry-After", strconv.Itoa(int(wait/time.Second)))
+	}
+	return ok
+}
+
+// busyWait is about how long a full line of hashes takes on a small board.
+const busyWait = 5 * time.Second
+
 // Directory gives a look at the directory; *raftnode.Node does.
 type Directory interface {
 	// Directory calls fn with a view that holds until fn returns.
@@ -60,6 +84,10 @@ type Config struct {
 	Directory Directory
 	// Hasher is required; a box has one, so that its memory is bounded.
 	Hasher *Hasher
+	// Logouts has the sessions that were ended; nil: they end at this box alone, while it runs.
+	Logouts *logout.Book
+	// KnownFile keeps the addresses at which people logged in; empty: none does.
+	KnownFile string
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger hears when guessing is slowed down; nil means none.
@@ -69,7 +97,8 @@ type Config struct {
 // Accounts answers who somebody is. It is safe for concurrent use.
 type Accounts struct {
 	cfg      Config
-	guard    *guard
+	guard    *guess.Guard
+	outside  chan struct{} // the places in the line of hashes that strangers may take
 	verdicts *verdicts
 	codes    *once // that logged somebody in here
 	flights  singleflight.Group
@@ -89,22 +118,15 @@ func New(cfg Config) (*Accounts, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	a := &Accounts{cfg: cfg, guard: newGuard(cfg.Now, cfg.Logger), verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Now), nobody: cfg.Hasher.nobody()}
+	if cfg.Logouts == nil {
+		cfg.Logouts = logout.Open(logout.Config{})
+	}
+	a := &Accounts{
+		cfg: cfg, guard: guess.New(guess.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
+		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Now), nobody: cfg.Hasher.nobody(),
+	}
 	rand.Read(a.secret[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil
-}
-
-type sourceKey struct{}
-
-// WithSource notes from which address a request comes, for the slowing of
-// guesses. Without it all requests count as from one address.
-func WithSource(ctx context.Context, from netip.Addr) context.Context {
-	return context.WithValue(ctx, sourceKey{}, from)
-}
-
-func sourceOf(ctx context.Context) netip.Addr {
-	from, _ := ctx.Value(sourceKey{}).(netip.Addr)
-	return from
 }
 
 // Login checks the account's own password and issues a session; a name is any that Find
@@ -115,14 +137,15 @@ func (a *Accounts) Login(ctx context.Context, name, password string) (token stri
 	if err != nil {
 		return "", Session{}, err
 	}
-	token, s = a.issue(person, "")
+	token, s = a.begin(person)
 	return token, s, nil
 }
 
 // CheckPassword returns the account if the password is its own or that of one of
 // its devices. It is for doors that send the password with every request: only the
-// first use of an account's own password costs a hash, a device's never does.
-func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, bool) {
+// first use of an account's own password costs a hash, a device's never does, and never waits.
+// The errors are those of Login.
+func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error) {
 	if secret, ok := cleanDevicePassword(password); ok {
 		var person directory.Account
 		err := a.look(func(v directory.View) {
@@ -131,13 +154,16 @@ func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (id
 				person, _ = search(v, name, a.spelled.spell)
 			}
 		})
-		if err != nil || !matchDevice(person.Devices, secret) {
-			return "", false
+		if err != nil {
+			return "", err
 		}
-		return person.ID, true
+		if !matchDevice(person.Devices, secret) {
+			return "", ErrWrong
+		}
+		return person.ID, nil
 	}
 	person, err := a.check(ctx, name, password)
-	return person.ID, err == nil
+	return person.ID, err
 }
 
 // check finds the account and checks its own password: each new guess is counted
@@ -147,25 +173,28 @@ func (a *Accounts) check(ctx context.Context, name, password string) (directory.
 		return directory.Account{}, ErrWrong
 	}
 	person, known, err := a.byName(CleanName(name))
+	named := known
+	if err == nil && !named {
+		person, known, err = a.search(name)
+	}
 	if err != nil {
 		return directory.Account{}, err
 	}
-	key := a.verdictKey(whose(name, person), person, password)
-	right, ok := a.verdicts.get(key)
-	if !known || !ok {
-		// Also for a login name that is known, so that time does not tell.
-		other, found, err := a.search(name)
-		if err != nil {
-			return directory.Account{}, err
-		}
-		if !known {
-			person, known = other, found
-			key = a.verdictKey(whose(name, person), person, password)
-			right, ok = a.verdicts.get(key)
-		}
+	try := a.try(ctx, name, person)
+	key := a.verdictKey(fmt.Sprint(try), person, password)
+	// Invariant: who has to wait learns nothing of verdicts, or could guess at those without end.
+	right, judged, wait := false, false, a.guard.Wait(try)
+	if wait == 0 {
+		right, judged = a.verdicts.get(key)
 	}
-	if !ok {
-		right, err = a.judge(ctx, key, whose(name, person), person, password)
+	if named && !right {
+		a.search(name) // as for any other name, so that time does not tell
+	}
+	switch {
+	case wait > 0:
+		err = &SlowError{wait}
+	case !judged:
+		right, err = a.judge(ctx, key, try, person, password)
 	}
 	switch {
 	case err != nil:
@@ -187,23 +216,19 @@ func whose(typed string, person directory.Account) string {
 
 // judge hashes once for all who ask the same thing at the same time. The hash goes
 // on when one of them leaves.
-func (a *Accounts) judge(ctx context.Context, key [32]byte, who string, person directory.Account, password string) (bool, error) {
-	from := sourceOf(ctx)
+func (a *Accounts) judge(ctx context.Context, key [32]byte, try guess.Try, person directory.Account, password string) (bool, error) {
 	done := a.flights.DoChan(string(key[:]), func() (any, error) {
-		if wait := a.guard.begin(who, from); wait > 0 {
+		turn, wait := a.guard.Begin(try)
+		if wait > 0 {
 			return false, &SlowError{wait}
 		}
-		record := person.Password
-		if len(record) == 0 {
-			record = a.nobody
-		}
-		right, err := a.cfg.Hasher.Check(context.WithoutCancel(ctx), record, password)
+		right, err := a.hash(context.WithoutCancel(ctx), turn.Stranger(), person.Password, password)
 		if err != nil {
-			a.guard.undo(who, from)
+			turn.Undo()
 			return false, err
 		}
 		if right {
-			a.guard.passed(who, from)
+			turn.Right()
 		}
 		a.verdicts.put(key, right)
 		return right, nil
@@ -216,7 +241,23 @@ func (a *Accounts) judge(ctx context.Context, key [32]byte, who string, person d
 	}
 }
 
-// verdictKey names a guess against one version of an account, so that a changed
+// hash checks a password against a record, which may be empty.
+func (a *Accounts) hash(ctx context.Context, stranger bool, record []byte, password string) (bool, error) {
+	if stranger {
+		select {
+		case a.outside <- struct{}{}:
+			defer func() { <-a.outside }()
+		default:
+			return false, ErrBusy
+		}
+	}
+	if len(record) == 0 {
+		record = a.nobody
+	}
+	return a.cfg.Hasher.Check(ctx, record, password)
+}
+
+// verdictKey names the guess of one caller against one version of an account, so that a changed
 // password or a removed account makes it void.
 func (a *Accounts) verdictKey(who string, person directory.Account, password string) [32]byte {
 	m := hmac.New(sha256.New, a.secret[:])

@@ -19,6 +19,7 @@ func TestLogin(t *testing.T) {
 	if err != nil || s.Account != w.keepers[1].ID || s.Name != "hen2" {
 		t.Fatalf("got %+v, %v", s, err)
 	}
+	s.Mark = "" // it comes with the token alone
 	if again, err := a.Verify(token); err != nil || again != s {
 		t.Errorf("got %+v, %v, want %+v", again, err, s)
 	}
@@ -85,7 +86,7 @@ func TestADirectoryThatCannotBeReadIsNoWrongPassword(t *testing.T) {
 	if err == nil || errors.Is(err, ErrWrong) || verr == nil || errors.Is(verr, ErrSession) {
 		t.Errorf("login: %v; verify: %v", err, verr)
 	}
-	if _, ok := a.CheckPassword(t.Context(), "hen1", password); ok {
+	if _, ok := letIn(a.CheckPassword(t.Context(), "hen1", password)); ok {
 		t.Error("a password was accepted blindly")
 	}
 }
@@ -97,7 +98,7 @@ func TestRequestsSideBySideCountAsOneGuess(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 30 {
 		wg.Go(func() {
-			if id, ok := a.CheckPassword(t.Context(), "hen1", password); !ok || id != w.keepers[0].ID {
+			if id, ok := letIn(a.CheckPassword(t.Context(), "hen1", password)); !ok || id != w.keepers[0].ID {
 				t.Error("the right password was refused")
 			}
 		})
@@ -109,7 +110,7 @@ func TestOnlyTheFirstUseOfAPasswordIsHashed(t *testing.T) {
 	w := newWorld(t)
 	a := w.at(1)
 	check := func(password string) bool {
-		_, ok := a.CheckPassword(t.Context(), "hen1", password)
+		_, ok := letIn(a.CheckPassword(t.Context(), "hen1", password))
 		return ok
 	}
 	if !check(password) || check("an old password") {

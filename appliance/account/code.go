@@ -171,7 +171,7 @@ func (a *Accounts) LoginByCode(text string) (token string, s Session, err error)
 	if !a.codes.do(text, c.Until) {
 		return "", Session{}, ErrCodeUsed
 	}
-	token, s = a.issue(c.Person, "")
+	token, s = a.begin(c.Person)
 	return token, s, nil
 }
 

@@ -31,23 +31,23 @@ func TestADevicePasswordNeedsNoHash(t *testing.T) {
 		secret: true, other: true, " " + strings.ToUpper(secret) + " ": true,
 		strings.Replace(secret, secret[4:9], "00000", 1): false,
 	} {
-		if id, ok := a.CheckPassword(t.Context(), "hen1", typed); ok != want || ok && id != w.keepers[0].ID {
+		if id, ok := letIn(a.CheckPassword(t.Context(), "hen1", typed)); ok != want || ok && id != w.keepers[0].ID {
 			t.Errorf("%q: got %v", typed, ok)
 		}
 	}
-	if _, ok := a.CheckPassword(t.Context(), "hen2", secret); ok {
+	if _, ok := letIn(a.CheckPassword(t.Context(), "hen2", secret)); ok {
 		t.Error("it opens another account")
 	}
-	if _, ok := a.CheckPassword(t.Context(), "nobody", secret); ok {
+	if _, ok := letIn(a.CheckPassword(t.Context(), "nobody", secret)); ok {
 		t.Error("it opens no account")
 	}
 	w.do(directory.Command{RemoveDevice: &directory.RemoveDevice{Account: w.keepers[0].ID, Device: phone.ID}})
 	for range 1000 { // a lost phone may go on trying: it is no guess at the account
-		if _, ok := a.CheckPassword(from(t, "192.168.1.7"), "hen1", secret); ok {
+		if _, ok := letIn(a.CheckPassword(from(t, "192.168.1.7"), "hen1", secret)); ok {
 			t.Fatal("a removed device gets in")
 		}
 	}
-	if _, ok := a.CheckPassword(t.Context(), "hen1", other); !ok {
+	if _, ok := letIn(a.CheckPassword(t.Context(), "hen1", other)); !ok {
 		t.Error("the other device was removed too")
 	}
 }

@@ -55,11 +55,11 @@ func TestEveryWayToWriteOnesNameLeadsIn(t *testing.T) {
 	if _, s, err := a.Login(t.Context(), "Zoe Mueller", password); err != nil || s.Name != "zoe.muller" {
 		t.Errorf("got %+v, %v", s, err)
 	}
-	if id, ok := a.CheckPassword(t.Context(), "Kern", password); !ok || id != w.account("anna.kern").ID {
+	if id, ok := letIn(a.CheckPassword(t.Context(), "Kern", password)); !ok || id != w.account("anna.kern").ID {
 		t.Error("a program is refused that has the person's name")
 	}
 	_, device := w.addDevice("anna.kern", "Phone")
-	if id, ok := a.CheckPassword(t.Context(), "Anna Kern", device); !ok || id != w.account("anna.kern").ID {
+	if id, ok := letIn(a.CheckPassword(t.Context(), "Anna Kern", device)); !ok || id != w.account("anna.kern").ID {
 		t.Error("so is one with a password of its own")
 	}
 	if _, _, err := a.Login(t.Context(), "Anna", password); !errors.Is(err, ErrWrong) {
@@ -77,7 +77,7 @@ func TestSpellingsBuyNoGuesses(t *testing.T) {
 		"nobody":     {"ben.berg", "Ben Berg", "BEN BERG", "benberg", "ben-berg", "Ben.Berg", " ben_berg"},
 	} {
 		n := looked(t, 1000, func(i int) error {
-			_, _, err := a.Login(from(t, fmt.Sprintf("203.0.%d.%d", i>>8, i&255)), names[i%len(names)], fmt.Sprint("guess ", i))
+			_, _, err := a.Login(from(t, "203.0.113.5"), names[i%len(names)], fmt.Sprint("guess ", i))
 			return err
 		})
 		if n != freePerAccount {

@@ -97,8 +97,14 @@ func (p *Passkeys) sign(what string, s *webauthn.SessionData) (string, error) {
 	return base64.RawURLEncoding.EncodeToString(append(b, p.a.cfg.Key.Sign(passkeyPurpose, b)...)), nil
 }
 
-// recall reads what some box of the circle asked, once.
-func (p *Passkeys) recall(what, kept string) (s webauthn.SessionData, err error) {
+// question is what was asked, and until when it may be answered.
+type question struct {
+	webauthn.SessionData
+	until time.Time
+}
+
+// recall reads what some box of the circle asked.
+func (p *Passkeys) recall(what, kept string) (s question, err error) {
 	if len(kept) > maxChallenge {
 		return s, ErrPasskey
 	}
@@ -116,18 +122,19 @@ func (p *Passkeys) recall(what, kept string) (s webauthn.SessionData, err error)
 		return s, err
 	}
 	now := p.a.cfg.Now()
-	until := time.UnixMilli(q.Until)
-	if !member || now.After(until) || until.Sub(now) > passkeyWithin+clockSlack {
+	s.until = time.UnixMilli(q.Until)
+	if !member || now.After(s.until) || s.until.Sub(now) > passkeyWithin+clockSlack {
 		return s, ErrPasskey
 	}
-	if err := json.Unmarshal(q.Session, &s); err != nil {
-		return s, ErrPasskey
-	}
-	if !p.used.do(s.Challenge, until) {
+	if err := json.Unmarshal(q.Session, &s.SessionData); err != nil {
 		return s, ErrPasskey
 	}
 	return s, nil
 }
+
+// useUp reports whether a question is answered for the first time. Only right answers
+// count: wrong ones cost a stranger nothing, and would leave no room.
+func (p *Passkeys) useUp(s question) bool { return p.used.do(s.Challenge, s.until) }
 
 // Register asks a browser for a passkey of an account: options are JSON for
 // navigator.credentials.create, kept goes back to Registered.
@@ -182,9 +189,12 @@ func (p *Passkeys) Registered(of Party, id ident.AccountID, kept string, answer 
 	if err != nil {
 		return directory.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
 	}
-	c, err := w.CreateCredential(person{acc}, s, parsed)
+	c, err := w.CreateCredential(person{acc}, s.SessionData, parsed)
 	if err != nil {
 		return directory.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
+	}
+	if !p.useUp(s) {
+		return directory.AddPasskey{}, ErrPasskey
 	}
 	return directory.AddPasskey{Account: acc.ID, Passkey: directory.Passkey{
 		ID: c.ID, Name: strings.TrimSpace(name), PublicKey: c.PublicKey, Flags: uint8(c.Flags.ProtocolValue()),
@@ -223,9 +233,12 @@ func (p *Passkeys) Login(of Party, kept string, answer []byte) (token string, se
 		acc, err = p.a.byID(ident.AccountID(handle))
 		return person{acc}, err
 	}
-	if _, _, err := w.ValidatePasskeyLogin(find, s, parsed); err != nil {
+	if _, _, err := w.ValidatePasskeyLogin(find, s.SessionData, parsed); err != nil {
 		return "", Session{}, fmt.Errorf("%w: %v", ErrPasskey, err)
 	}
-	token, session = p.a.issue(acc, "")
+	if !p.useUp(s) {
+		return "", Session{}, ErrPasskey
+	}
+	token, session = p.a.begin(acc)
 	return token, session, nil
 }

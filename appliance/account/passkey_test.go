@@ -26,10 +26,10 @@ func TestWhatABoxAskedOfABrowser(t *testing.T) {
 		return kept
 	}
 	kept := ask()
-	if _, err := second.recall("login", kept); err != nil {
+	if q, err := second.recall("login", kept); err != nil || !second.useUp(q) {
 		t.Errorf("at another house: %v", err)
 	}
-	if _, err := second.recall("login", kept); !errors.Is(err, ErrPasskey) {
+	if q, err := second.recall("login", kept); err == nil && second.useUp(q) {
 		t.Errorf("answered twice: %v", err)
 	}
 	kept = ask()
@@ -79,5 +79,8 @@ func TestGarbageIsNoPasskey(t *testing.T) {
 		if _, err := p.Registered(hens(), w.keepers[0].ID, kept, []byte(answer), "phone"); !errors.Is(err, ErrPasskey) {
 			t.Errorf("register %q: %v", answer, err)
 		}
+	}
+	if n := len(p.used.done); n > 0 {
+		t.Errorf("%d wrong answers take the room of right ones", n)
 	}
 }

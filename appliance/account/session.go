@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"redhen/appliance/logout"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -15,7 +16,7 @@ import (
 // How long sessions live.
 const (
 	// SessionLife is the longest time from issue to end.
-	SessionLife = 30 * 24 * time.Hour
+	SessionLife = logout.TokenLife
 	// renewAfter is the age at which a session should be replaced by a fresh one.
 	renewAfter = 7 * 24 * time.Hour
 	// goneGrace is how long the sessions that a burnt box issued stay good, so that
@@ -39,6 +40,11 @@ type Session struct {
 	Issued, Expires time.Time
 	// Renew says that the caller should issue a fresh token now (see Renew).
 	Renew bool
+	// Mark comes with a new token. It opens nothing, and tells any box later that the account
+	// was logged in where it is kept; see WithMarks.
+	Mark string
+
+	number uint32
 }
 
 // claims is what the issuing box signs.
@@ -51,32 +57,43 @@ type claims struct {
 	Host    string          `cbor:"6,keyasint,omitempty"`
 }
 
-// issue signs a session for an account as it is now.
-func (a *Accounts) issue(person directory.Account, host string) (string, Session) {
+// begin signs the first token of a new session.
+func (a *Accounts) begin(person directory.Account) (string, Session) {
+	return a.issue(person, "", a.newNumber(person.ID))
+}
+
+// issue signs a token for an account as it is now.
+func (a *Accounts) issue(person directory.Account, host string, number uint32) (string, Session) {
 	now := a.cfg.Now()
 	c := claims{
 		Account: person.ID, Epoch: person.Epoch, Box: a.cfg.Key.BoxID(),
-		Issued: now.UnixMilli(), Expires: now.Add(SessionLife).UnixMilli(), Host: host,
+		Issued: now.UnixMilli(), Expires: now.Add(SessionLife).UnixMilli() - int64(number), Host: host,
 	}
-	return encodeToken(a.cfg.Key, c), c.session(person.Name)
+	s := c.session(person.Name)
+	s.Mark = encodeSigned(a.cfg.Key, markPurpose, c)
+	return encodeToken(a.cfg.Key, c), s
 }
 
 // MaxAge is how long a browser may keep the session once it has it, in seconds: a length of
 // time, since the clock of a box may be years behind the browser's.
-func (s Session) MaxAge() int { return int(s.Expires.Sub(s.Issued) / time.Second) }
+func (s Session) MaxAge() int { return int(SessionLife / time.Second) }
 
 func (c claims) session(name string) Session {
-	return Session{Account: c.Account, Name: name, Box: c.Box, Host: c.Host, Issued: time.UnixMilli(c.Issued), Expires: time.UnixMilli(c.Expires)}
+	return Session{Account: c.Account, Name: name, Box: c.Box, Host: c.Host, Issued: time.UnixMilli(c.Issued), Expires: time.UnixMilli(c.Expires), number: c.number()}
 }
 
 // encodeToken returns the base64 (URL alphabet, no padding) of claims ‖ signature.
-func encodeToken(key ident.Key, c claims) string {
+func encodeToken(key ident.Key, c claims) string { return encodeSigned(key, sessionPurpose, c) }
+
+func encodeSigned(key ident.Key, purpose string, c claims) string {
 	b := wire.MustMarshal(c)
-	return base64.RawURLEncoding.EncodeToString(append(b, key.Sign(sessionPurpose, b)...))
+	return base64.RawURLEncoding.EncodeToString(append(b, key.Sign(purpose, b)...))
 }
 
 // decodeToken reads a token and verifies that the box it names has signed it.
-func decodeToken(token string) (c claims, err error) {
+func decodeToken(token string) (claims, error) { return decodeSigned(sessionPurpose, token) }
+
+func decodeSigned(purpose, token string) (c claims, err error) {
 	if len(token) > maxToken {
 		return c, ErrSession
 	}
@@ -88,7 +105,7 @@ func decodeToken(token string) (c claims, err error) {
 	if err := wire.Unmarshal(b[:cut], &c); err != nil {
 		return c, fmt.Errorf("%w: %v", ErrSession, err)
 	}
-	if !ident.Verify(c.Box.PublicKey(), sessionPurpose, b[:cut], b[cut:]) {
+	if !ident.Verify(c.Box.PublicKey(), purpose, b[:cut], b[cut:]) {
 		return c, fmt.Errorf("%w: signature does not verify", ErrSession)
 	}
 	return c, nil
@@ -97,15 +114,15 @@ func decodeToken(token string) (c claims, err error) {
 // Issue gives a session to an account whose person proved otherwise who they are,
 // such as by presence at the box.
 func (a *Accounts) Issue(id ident.AccountID) (string, Session, error) {
-	return a.issueAt(id, "")
+	return a.issueAt(id, "", a.newNumber(id))
 }
 
-func (a *Accounts) issueAt(id ident.AccountID, host string) (string, Session, error) {
+func (a *Accounts) issueAt(id ident.AccountID, host string, number uint32) (string, Session, error) {
 	person, err := a.byID(id)
 	if err != nil {
 		return "", Session{}, err
 	}
-	token, s := a.issue(person, host)
+	token, s := a.issue(person, host, number)
 	return token, s, nil
 }
 
@@ -122,7 +139,7 @@ func (a *Accounts) Bind(token, host string) (string, Session, error) {
 	if host == "" || len(host) > maxHost {
 		return "", Session{}, fmt.Errorf("%w: no host name", ErrSession)
 	}
-	return a.issueAt(s.Account, host)
+	return a.issueAt(s.Account, host, s.number)
 }
 
 // Verify checks a token by the directory at this box alone. The errors wrap
@@ -133,11 +150,12 @@ func (a *Accounts) Verify(token string) (Session, error) {
 		return Session{}, err
 	}
 	var person directory.Account
-	var ok bool
+	var ok, ended bool
 	var box roster.Box
 	err = a.look(func(v directory.View) {
 		person, ok = v.Account(c.Account)
 		box, _ = v.Roster().Box(c.Box)
+		ended = a.cfg.Logouts.Ended(v, c.Account, c.number(), time.UnixMilli(c.Issued))
 	})
 	if err != nil {
 		return Session{}, err
@@ -146,6 +164,8 @@ func (a *Accounts) Verify(token string) (Session, error) {
 	switch {
 	case !ok || person.Removed || person.Epoch != c.Epoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrSession)
+	case ended:
+		return Session{}, fmt.Errorf("%w: logged out", ErrSession)
 	case !c.inTime(now):
 		return Session{}, fmt.Errorf("%w: expired", ErrSession)
 	case !a.trusted(box, c, now):
@@ -186,5 +206,5 @@ func (a *Accounts) Renew(token string) (string, Session, error) {
 	if err != nil {
 		return "", Session{}, err
 	}
-	return a.issueAt(s.Account, s.Host)
+	return a.issueAt(s.Account, s.Host, s.number)
 }

@@ -40,11 +40,12 @@ func TestSessionsEndAndAreRenewed(t *testing.T) {
 	if err != nil || !s.Renew {
 		t.Fatalf("after a week: got %+v, %v", s, err)
 	}
+	end := s.Expires
 	fresh, s, err := a.Renew(token)
-	if err != nil || s.Renew || s.Box != boxKey(1).BoxID() || !s.Expires.Equal(w.clock().Add(SessionLife)) {
+	if err != nil || s.Renew || s.Box != boxKey(1).BoxID() || !s.Expires.Equal(end.Add(renewAfter+time.Second)) {
 		t.Fatalf("renewed: got %+v, %v", s, err)
 	}
-	w.pass(SessionLife - renewAfter - 2*time.Second)
+	w.pass(end.Sub(w.clock()) - time.Second)
 	if _, err := a.Verify(token); err != nil {
 		t.Errorf("a second before the end: %v", err)
 	}
@@ -194,4 +195,28 @@ func FuzzToken(f *testing.F) {
 			t.Fatal("a token of no box")
 		}
 	})
+}
+
+func TestALogoutEndsWhatASessionWasAndBecame(t *testing.T) {
+	w := newWorld(t)
+	a, now := w.at(1), w.clock()
+	ofLevelOne := encodeToken(boxKey(2), claims{Account: w.keepers[0].ID, Box: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(SessionLife).UnixMilli()})
+	other := w.session(2, "hen1")
+	for i, first := range []string{w.session(2, "hen1"), w.session(2, "hen1"), ofLevelOne} {
+		w.pass(renewAfter)
+		renewed, _, err := w.at(3).Renew(first)
+		if err != nil {
+			t.Fatal(err)
+		}
+		both := []string{first, renewed}
+		a.Logout(t.Context(), both[i%2])
+		for _, token := range both {
+			if _, err := a.Verify(token); !errors.Is(err, ErrSession) {
+				t.Errorf("session %d: got %v, want ErrSession", i, err)
+			}
+		}
+	}
+	if _, err := a.Verify(other); err != nil {
+		t.Errorf("another browser: %v", err)
+	}
 }

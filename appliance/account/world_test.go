@@ -160,3 +160,5 @@ func (w *world) account(name string) (person directory.Account) {
 func from(t *testing.T, address string) context.Context {
 	return WithSource(t.Context(), netip.MustParseAddr(address))
 }
+
+func letIn(id ident.AccountID, err error) (ident.AccountID, bool) { return id, err == nil }

@@ -214,14 +214,14 @@ func (c *Client) Spaces(ctx context.Context) ([]Space, error) {
 	return got[[]Space](ctx, c, "GET", "/v1/spaces", nil)
 }
 
-// List lists a directory of a space.
+// List lists a directory of a space. Like Get it waits for no box that is away.
 func (c *Client) List(ctx context.Context, space, path string) ([]Entry, error) {
-	return got[[]Entry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?path="+url.QueryEscape(path), nil)
+	return got[[]Entry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?haste=1&path="+url.QueryEscape(path), nil)
 }
 
 // Get writes the newest version of a file to w.
 func (c *Client) Get(ctx context.Context, space, path string, w io.Writer) error {
-	resp, err := c.do(ctx, "GET", "/v1/spaces/"+url.PathEscape(space)+"/file?path="+url.QueryEscape(path), nil)
+	resp, err := c.do(ctx, "GET", "/v1/spaces/"+url.PathEscape(space)+"/file?haste=1&path="+url.QueryEscape(path), nil)
 	if err != nil {
 		return err
 	}

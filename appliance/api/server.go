@@ -9,12 +9,14 @@ import (
 	"net/http"
 	"strconv"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/home"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
+	"redhen/raftnode"
 	"redhen/raftnode/directory"
 )
 
@@ -155,6 +157,9 @@ func (s *server) fail(w http.ResponseWriter, err error) {
 	if words.Code == CodeInside {
 		s.Logger.Error("local request", "err", err)
 	}
+	if account.RetryAfter(w.Header(), err) {
+		code = http.StatusTooManyRequests
+	}
 	w.WriteHeader(code)
 	json.NewEncoder(w).Encode(words)
 }
@@ -225,7 +230,7 @@ func (s *server) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	infos, err := fs.List(r.Context(), p)
+	infos, err := fs.List(reading(r), p)
 	list := []Entry{}
 	for _, i := range infos {
 		list = append(list, Entry{i.Path, i.Name, i.Dir, i.Size, i.ModTime, i.ETag()})
@@ -257,5 +262,20 @@ func (s *server) open(r *http.Request) (*space.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fs.Open(r.Context(), p)
+	f, err := fs.Open(reading(r), p)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.ReadAt(make([]byte, min(1, f.Size())), 0); err != nil { // while it can be said in words
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// reading is the context of a read; with haste=1 it waits for no box that is away.
+func reading(r *http.Request) context.Context {
+	if r.FormValue("haste") == "1" {
+		return raftnode.InHaste(r.Context())
+	}
+	return r.Context()
 }

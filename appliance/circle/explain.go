@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/words"
@@ -55,8 +54,8 @@ func Explain(err error) (Words, bool) {
 	if o, ok := errors.AsType[*OtherBoxError](err); ok {
 		return o.words(), true
 	}
-	if s, ok := errors.AsType[*account.SlowError](err); ok {
-		return Words{Code: "slow", About: []any{"wait", s.Wait.Round(time.Second)}, Sentence: fmt.Sprintf("There were too many wrong passwords.%sTry again in %s.", unchanged, s.Wait.Round(time.Second))}, true
+	if wait, ok := account.MustWait(err); ok && !errors.Is(err, account.ErrBusy) {
+		return Words{Code: "slow", About: []any{"wait", wait}, Sentence: fmt.Sprintf("That was tried too often, so the password was not looked at.%sWait %s, then try again.", unchanged, wait)}, true
 	}
 	if errors.Is(err, ErrHalfNamed) {
 		return Words{Code: "half-named", Sentence: "The house has its new name, the box has not got its own yet. Apart from that, nothing was changed. Name the box once more."}, true
@@ -65,6 +64,9 @@ func Explain(err error) (Words, bool) {
 		if errors.Is(err, row.err) {
 			return Words{Code: row.code, Sentence: row.what + unchanged + row.do}, true
 		}
+	}
+	if errors.Is(err, directory.ErrMalformed) {
+		return Words{Code: "malformed", Sentence: "A name or number in that is too long, or not a possible one." + unchanged + "Look at what you typed, then try again."}, true
 	}
 	if errors.Is(err, raftnode.ErrApart) {
 		return Words{Code: "apart", Sentence: "Too few houses are in reach to decide that. It may still come to pass when they are back; nothing is lost. Look again when one more house is in reach."}, true

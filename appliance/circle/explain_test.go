@@ -18,7 +18,7 @@ import (
 // A person is told what happened, that nothing was changed, and one thing to do,
 // in words that need no knowledge.
 func TestEveryErrorHasWords(t *testing.T) {
-	errs := []error{raftnode.ErrApart, raftnode.ErrLate, ErrHalfNamed, &account.SlowError{Wait: 90 * time.Second}}
+	errs := []error{raftnode.ErrApart, raftnode.ErrLate, ErrHalfNamed, directory.ErrMalformed, &account.SlowError{Wait: 90 * time.Second}}
 	for _, row := range table() {
 		errs = append(errs, row.err)
 	}

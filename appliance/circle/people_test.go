@@ -58,7 +58,7 @@ func TestDevicePasswords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if who, ok := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); !ok || who == "" {
+	if who, err := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); err != nil || who == "" {
 		t.Error("the device password does not work")
 	}
 	acc, err := w.Account("anna")
@@ -70,7 +70,7 @@ func TestDevicePasswords(t *testing.T) {
 	if err := w.RemoveDevice(ctx, "anna", id); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); ok {
+	if _, err := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); err == nil {
 		t.Error("the removed device password works")
 	}
 	w.wants("remove again", w.RemoveDevice(ctx, "anna", id), "missing")

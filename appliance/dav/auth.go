@@ -10,12 +10,16 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"redhen/appliance/account"
+	"redhen/appliance/words"
 	"redhen/provision/ident"
+	"redhen/raftnode"
 )
 
 // nonceLife is how long a Digest nonce may be used; after it the client gets a new
@@ -26,7 +30,8 @@ const nonceLife = 10 * time.Minute
 type Secrets interface {
 	// CheckPassword returns the account if the password is that of the name or of one of its
 	// devices. Both are the bytes that a program sent, in whatever coding its system writes.
-	CheckPassword(ctx context.Context, name, password string) (ident.AccountID, bool)
+	// Any error but account.ErrWrong says that the password was not looked at.
+	CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error)
 	// Digests returns the account of a name and, for each of its device passwords,
 	// the MD5 of "name:realm:password" (HA1 of RFC 7616) as 32 hex digits; none when
 	// there is no such name.
@@ -56,24 +61,38 @@ func NewPasswords(s Secrets, realm string, now func() time.Time) *Passwords {
 }
 
 // Authenticate reads the Authorization header, and challenges if it is missing or wrong.
-func (p *Passwords) Authenticate(answer http.Header, r *http.Request) (ident.AccountID, bool) {
+func (p *Passwords) Authenticate(answer http.Header, r *http.Request) (ident.AccountID, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	byDigest, stale := strings.EqualFold(scheme, "Digest"), false
 	if name, password, ok := r.BasicAuth(); ok {
-		if id, ok := p.secrets.CheckPassword(r.Context(), name, password); ok {
-			return id, true
+		if id, err := p.secrets.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrong) && !errors.Is(err, raftnode.ErrNoCircle) {
+			return id, err
 		}
 	} else if byDigest {
 		var id ident.AccountID
 		if id, ok, stale = p.digest(r, parseParams(rest)); ok {
-			return id, true
+			return id, nil
 		}
 	}
 	if byDigest || offersDigest(r) {
 		answer.Add("WWW-Authenticate", p.challenge(stale))
 	}
 	answer.Add("WWW-Authenticate", `Basic realm="`+p.realm+`", charset="UTF-8"`)
-	return "", false
+	return "", account.ErrWrong
+}
+
+// Refuse answers for an error of Authenticate; login is the key of the words for a wrong
+// password. Only that is 401, at which programs forget the password that they have.
+func Refuse(w http.ResponseWriter, in *words.Words, err error, login string) {
+	switch wait, _ := account.MustWait(err); {
+	case errors.Is(err, account.ErrWrong):
+		http.Error(w, in.Say(login), http.StatusUnauthorized)
+	case account.RetryAfter(w.Header(), err):
+		http.Error(w, in.Say("dav.wait", "wait", in.Wait(wait)), http.StatusTooManyRequests)
+	default:
+		w.Header().Set("Retry-After", "30")
+		http.Error(w, in.Say("dav.unchecked"), http.StatusServiceUnavailable)
+	}
 }
 
 // challenge asks for Digest; stale means that only the nonce was wrong.

@@ -2,6 +2,7 @@ package dav
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -28,8 +29,8 @@ const (
 // fakeSecrets knows one account.
 type fakeSecrets struct{}
 
-func (fakeSecrets) CheckPassword(_ context.Context, name, password string) (ident.AccountID, bool) {
-	return testAccount, name == testName && password == testPassword
+func (fakeSecrets) CheckPassword(_ context.Context, name, password string) (ident.AccountID, error) {
+	return verdict(name == testName && password == testPassword)
 }
 
 func (fakeSecrets) Digests(_ context.Context, name, realm string) (ident.AccountID, []string) {
@@ -55,7 +56,7 @@ func TestBasic(t *testing.T) {
 		r := httptest.NewRequest("GET", "/dav/", nil)
 		r.SetBasicAuth(testName, password)
 		head := http.Header{}
-		id, ok := p.Authenticate(head, r)
+		id, ok := letIn(p.Authenticate(head, r))
 		if ok != want || ok && id != testAccount {
 			t.Errorf("%q: got %v, %v", password, id, ok)
 		}
@@ -71,9 +72,9 @@ type hashed struct {
 	record []byte
 }
 
-func (h hashed) CheckPassword(ctx context.Context, _, password string) (ident.AccountID, bool) {
+func (h hashed) CheckPassword(ctx context.Context, _, password string) (ident.AccountID, error) {
 	ok, err := h.Check(ctx, h.record, password)
-	return testAccount, ok && err == nil
+	return verdict(ok && err == nil)
 }
 
 func (hashed) Digests(context.Context, string, string) (ident.AccountID, []string) { return "", nil }
@@ -98,7 +99,7 @@ func TestPasswordsInOldBytes(t *testing.T) {
 		for sent, want := range map[string]bool{password: true, old: true, old + "x": false} {
 			r := httptest.NewRequest("GET", "/dav/", nil)
 			r.SetBasicAuth(testName, sent)
-			if _, ok := p.Authenticate(http.Header{}, r); ok != want {
+			if _, ok := letIn(p.Authenticate(http.Header{}, r)); ok != want {
 				t.Errorf("%q, sent as %q: let in %v", password, sent, ok)
 			}
 		}
@@ -155,7 +156,7 @@ func TestDigest(t *testing.T) {
 	}
 	for name, c := range tests {
 		head := http.Header{}
-		id, ok := p.Authenticate(head, c.r)
+		id, ok := letIn(p.Authenticate(head, c.r))
 		stale := strings.Contains(head.Get("WWW-Authenticate"), "stale=true")
 		if ok != c.ok || stale != c.stale || ok != (id == testAccount) {
 			t.Errorf("%s: got %q, %v, stale %v", name, id, ok, stale)
@@ -188,4 +189,39 @@ func FuzzParseParams(f *testing.F) {
 			t.Errorf("%d parameters", n)
 		}
 	})
+}
+
+func letIn(id ident.AccountID, err error) (ident.AccountID, bool) { return id, err == nil }
+
+func verdict(right bool) (ident.AccountID, error) {
+	if !right {
+		return "", account.ErrWrong
+	}
+	return testAccount, nil
+}
+
+// unchecked looks at no password.
+type unchecked struct {
+	fakeSecrets
+	err error
+}
+
+func (u unchecked) CheckPassword(context.Context, string, string) (ident.AccountID, error) {
+	return "", u.err
+}
+
+func TestOnlyAWrongPasswordIsCalledWrong(t *testing.T) {
+	for err, want := range map[error]string{
+		&account.SlowError{Wait: 1500 * time.Millisecond}: "429 2 false",
+		account.ErrBusy:   "429 5 false",
+		account.ErrRecord: "503 30 false",
+		account.ErrWrong:  "401  true",
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("PROPFIND", "/dav/", nil)
+		r.SetBasicAuth(testName, testPassword)
+		New(Config{Auth: NewPasswords(unchecked{err: err}, testRealm, nil)}).ServeHTTP(w, r)
+		if got := fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Header().Get("WWW-Authenticate") != ""); got != want {
+			t.Errorf("%v: got %q, want %q", err, got, want)
+		}
+	}
 }

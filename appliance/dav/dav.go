@@ -35,8 +35,8 @@ const (
 type Authenticator interface {
 	// Authenticate returns the account whose name and password r carries. If it
 	// carries none, or wrong ones, it adds its challenges (WWW-Authenticate) to
-	// answer and returns false.
-	Authenticate(answer http.Header, r *http.Request) (ident.AccountID, bool)
+	// answer and returns account.ErrWrong. Other errors say that it cannot tell now.
+	Authenticate(answer http.Header, r *http.Request) (ident.AccountID, error)
 }
 
 // Spaces finds the spaces that an account may see.
@@ -104,9 +104,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		q.options()
 		return
 	}
-	var ok bool
-	if q.account, ok = h.cfg.Auth.Authenticate(w.Header(), r); !ok {
-		http.Error(w, q.words().Say("dav.login"), http.StatusUnauthorized)
+	var err error
+	if q.account, err = h.cfg.Auth.Authenticate(w.Header(), r); err != nil {
+		Refuse(w, q.words(), err, "dav.login")
 		return
 	}
 	if err := q.serve(); err != nil {

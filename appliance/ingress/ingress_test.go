@@ -63,11 +63,12 @@ func (t *tap) saw(s string) bool {
 
 // house is a box that serves.
 type house struct {
-	id     ident.BoxID
-	name   string
-	here   *Listener
-	serves atomic.Bool
-	dark   atomic.Bool
+	brought atomic.Bool // its last visitor
+	id      ident.BoxID
+	name    string
+	here    *Listener
+	serves  atomic.Bool
+	dark    atomic.Bool
 }
 
 // village is a door and the houses behind it.
@@ -115,6 +116,10 @@ func newVillage(t *testing.T, limits Limits, names ...string) *village {
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, strings.Join([]string{h.name, r.RemoteAddr, r.Proto, marker}, "|"))
 		})}
+		srv.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+			h.brought.Store(Brought(c))
+			return ctx
+		}
 		wg.Go(func() {
 			srv.Serve(tls.NewListener(h.here, &tls.Config{Certificates: []tls.Certificate{v.cert}, NextProtos: []string{"h2", "http/1.1"}}))
 		})
@@ -199,6 +204,9 @@ func TestADoorPassesVisitorsOnAndSeesNothing(t *testing.T) {
 	}
 	if want := []string{"mill", from, "HTTP/2.0", marker}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+	if !v.houses[0].brought.Load() {
+		t.Error("the house takes the visitor for one at its own door")
 	}
 	if v.tap.saw(marker) || v.tap.saw("HTTP/2.0") {
 		t.Error("the door saw the page in clear")

@@ -163,3 +163,10 @@ type replayed struct {
 }
 
 func (r *replayed) Read(b []byte) (int, error) { return r.r.Read(b) }
+
+// Brought reports whether a connection, or the one below its TLS, came through the door of
+// another box or a relay.
+func Brought(c net.Conn) bool {
+	_, ok := c.LocalAddr().(name)
+	return ok
+}

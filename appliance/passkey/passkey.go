@@ -60,10 +60,9 @@ type Config struct {
 }
 
 const (
-	sessionCookie = "redhen_session" // of package web
-	askedCookie   = "__Host-redhen_passkey"
-	maxAnswer     = 64 << 10
-	policy        = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
+	askedCookie = "__Host-redhen_passkey"
+	maxAnswer   = 64 << 10
+	policy      = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 )
 
 type door struct {
@@ -125,7 +124,7 @@ func (d *door) guarded(next http.Handler) http.Handler {
 
 // who is logged in, false for nobody.
 func (d *door) who(r *http.Request) (account.Session, bool) {
-	c, err := r.Cookie(sessionCookie)
+	c, err := r.Cookie(page.SessionCookie)
 	if err != nil {
 		return account.Session{}, false
 	}
@@ -190,6 +189,10 @@ func (d *door) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, account.ErrSession):
 		code, key = http.StatusForbidden, "passkey.logged-out"
 	default:
+		if _, text, ok := page.Blame(d.words(r), err); ok { // such as a passkey that is not there
+			http.Error(w, text, http.StatusConflict)
+			return
+		}
 		d.Logger.Warn("passkey", "err", err)
 	}
 	http.Error(w, d.words(r).Say(key), code)
@@ -240,7 +243,7 @@ func (d *door) login(w http.ResponseWriter, r *http.Request) {
 		d.fail(w, r, err)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Value: token, Path: "/", MaxAge: s.MaxAge(), HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode})
+	page.SetSession(w, r, token, s)
 	w.WriteHeader(http.StatusNoContent)
 }
 

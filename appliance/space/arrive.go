@@ -168,6 +168,9 @@ func (f *FS) ArriveFolder(ctx context.Context, p string) (string, error) {
 	if err != nil || p == "/" {
 		return p, err
 	}
+	if tooDeep(p) {
+		return "", ErrTooDeep
+	}
 	dir, name := Split(p)
 	if dir, err = f.ArriveFolder(ctx, dir); err != nil {
 		return "", err

@@ -7,11 +7,15 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"redhen/raftnode/catalog"
 )
 
 const (
-	maxName  = 255 // bytes of one name
-	maxDepth = 64  // names in one path
+	maxName = 255 // bytes of one name
+	// maxDepth bounds the names in one path. Nothing new is put deeper than catalog.MaxDepth,
+	// but a folder that is moved takes what is in it further down, and that stays in reach.
+	maxDepth = 4096
 )
 
 // Clean returns p in the one form that all doors use: "/" for the root, else
@@ -75,3 +79,6 @@ func Join(dir, name string) string {
 func Within(p, dir string) bool {
 	return p == dir || dir == "/" || strings.HasPrefix(p, dir+"/")
 }
+
+// tooDeep reports whether nothing new can be put at a clean path.
+func tooDeep(p string) bool { return strings.Count(p, "/") > catalog.MaxDepth }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/words"
+	"redhen/raftnode/catalog"
 )
 
 // What can be wrong with a request. Errors of this package match one of these, or
@@ -50,6 +51,8 @@ var (
 	ErrCycle = errors.New("would be inside itself")
 	// ErrBadName: no file can have that name.
 	ErrBadName = errors.New("not a possible name")
+	// ErrTooDeep: nothing new is put below so many directories.
+	ErrTooDeep = fmt.Errorf("%w: too deep", ErrBadName)
 	// ErrTooMany: more than one request, file or space may hold.
 	ErrTooMany = errors.New("too many")
 	// ErrCut: the bytes ended before their announced length.
@@ -132,8 +135,10 @@ func troubles() []trouble {
 		{ErrNotDirectory, http.StatusConflict, "not-a-folder"},
 		{ErrIsDirectory, http.StatusMethodNotAllowed, "a-folder"},
 		{ErrCycle, http.StatusConflict, "into-itself"},
+		{ErrTooDeep, http.StatusBadRequest, "too-deep"},
 		{ErrBadName, http.StatusBadRequest, "bad-name"},
 		{ErrTooMany, http.StatusInsufficientStorage, "too-many"},
+		{catalog.ErrInvalid, http.StatusBadRequest, "malformed"},
 		{ErrCut, http.StatusBadRequest, "cut"},
 		{ErrReadOnly, http.StatusForbidden, "read-only"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "late"},

@@ -104,6 +104,9 @@ func (f *FS) slot(ctx context.Context, p string) (s slot, err error) {
 		return s, ErrNotDirectory
 	}
 	s.entry, s.other, err = f.named(ctx, dir, name)
+	if err == nil && s.entry == nil && tooDeep(s.path) {
+		err = ErrTooDeep
+	}
 	return s, err
 }
 

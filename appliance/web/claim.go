@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/netip"
-	"sync"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/guess"
 	"redhen/appliance/lan"
 	"redhen/appliance/web/page"
 	"redhen/provision/roster"
@@ -22,10 +22,7 @@ type Rule struct {
 	free  time.Time              // without the code until then
 	now   func() time.Time
 	cards func() lan.Cards // of this machine
-
-	mu    sync.Mutex // guards wrong and until
-	wrong int
-	until time.Time
+	guard *guess.Guard
 }
 
 var _ Claim = (*Rule)(nil)
@@ -36,7 +33,7 @@ func NewRule(code string, free time.Duration, now func() time.Time) *Rule {
 	if now == nil {
 		now = time.Now
 	}
-	return &Rule{code: code, free: now().Add(free), now: now, cards: lan.Here}
+	return &Rule{code: code, free: now().Add(free), now: now, cards: lan.Here, guard: guess.New(guess.Config{Now: now})}
 }
 
 // Or has the rule take another code, too: that of a gift card. It returns the rule.
@@ -50,7 +47,7 @@ func (r *Rule) NeedsCode(from netip.Addr) bool {
 	return !r.now().Before(r.free) || !r.cards().AtHome(from)
 }
 
-// Check implements Claim. After five wrong codes each further one has to wait longer.
+// Check implements Claim. Wrong codes are slowed as wrong passwords are.
 func (r *Rule) Check(from netip.Addr, code string) error {
 	if !r.NeedsCode(from) {
 		return nil
@@ -58,16 +55,13 @@ func (r *Rule) Check(from netip.Addr, code string) error {
 	if r.code == "" && r.or == nil {
 		return page.ErrClosed
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if wait := r.until.Sub(r.now()); wait > 0 {
+	turn, wait := r.guard.Begin(guess.Try{From: from})
+	if wait > 0 {
 		return &account.SlowError{Wait: wait}
 	}
 	if r.code != "" && code == r.code || r.or != nil && r.or(code) {
+		turn.Right()
 		return nil
-	}
-	if r.wrong++; r.wrong >= 5 {
-		r.until = r.now().Add(time.Second << min(r.wrong-4, 9))
 	}
 	return page.ErrCode
 }

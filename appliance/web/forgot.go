@@ -99,7 +99,7 @@ func (q *request) othersCanSay(than ident.AccountID) bool {
 
 // stillHere makes sure, by the password in the form, that whoever is logged in is at this screen.
 func (q *request) stillHere(f *page.Form) error {
-	_, _, err := q.cfg.Sessions.Login(account.WithSource(q.R.Context(), q.From()), q.Who.Name, f.Get("password"))
+	_, _, err := q.cfg.Sessions.Login(q.R.Context(), q.Who.Name, f.Get("password"))
 	return err
 }
 

@@ -132,7 +132,7 @@ func TestRule(t *testing.T) {
 	if !rule.NeedsCode(near) || rule.Check(near, "hen-and-egg") != nil {
 		t.Error("later, the code opens")
 	}
-	for range 4 {
+	for range 5 {
 		if err := rule.Check(near, "guess"); err != page.ErrCode {
 			t.Fatal(err)
 		}
@@ -141,6 +141,9 @@ func TestRule(t *testing.T) {
 		t.Error("after five wrong codes the next is taken at once")
 	} else if slow, ok := err.(*account.SlowError); !ok || slow.Wait <= 0 {
 		t.Errorf("not slowed: %v", err)
+	}
+	if err := rule.Check(near.Next(), "hen-and-egg"); err != nil {
+		t.Errorf("who did not guess: %v", err)
 	}
 	now = now.Add(time.Minute)
 	if err := rule.Check(near, "hen-and-egg"); err != nil {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"net/url"
 	"time"
 
@@ -71,17 +72,12 @@ func (q *request) changePassword() error {
 	if !f.Needs("old-password", "password") {
 		return again(f)
 	}
-	ctx := account.WithSource(q.R.Context(), q.From())
-	if err := q.cfg.Circle.SetPassword(ctx, q.Who.Name, f.Get("old-password"), f.Get("password")); err != nil {
-		field, text, ok := page.Blame(q.Words, err)
-		if !ok {
-			return err
-		}
-		if key := "error.old-password"; text == q.Say("error.wrong") {
-			field, text = "old-password", q.Say(key)
-		}
-		f.Errors[field] = text
+	switch err := q.cfg.Circle.SetPassword(q.R.Context(), q.Who.Name, f.Get("old-password"), f.Get("password")); {
+	case errors.Is(err, account.ErrWrong):
+		f.Wrong("old-password", "error.old-password")
 		return again(f)
+	case err != nil:
+		return q.Blamed(f, err, again, "password")
 	}
 	// All sessions have ended, this one too.
 	if err := q.enter(q.Who.Name, f.Get("password")); err != nil {

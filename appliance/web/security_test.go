@@ -53,7 +53,7 @@ func TestOwnersHearOfGuessing(t *testing.T) {
 	for i := range 40 {
 		thief.post("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
 	}
-	if body, code := thief.post("/login", "login", "ada", "password", "one more guess"); code != 422 || !strings.Contains(body, "tried too often") {
+	if body, code := thief.post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
 		t.Errorf("not slowed: %d", code)
 	}
 	if was, tell := w.server.guesses.take("ada"); !tell || was.wrong != 41 {
@@ -236,4 +236,22 @@ func FuzzPicture(f *testing.F) {
 			t.Errorf("%d: %s", code, body)
 		}
 	})
+}
+
+func TestALogoutEndsTheCookieAndLeavesTheBrowserKnown(t *testing.T) {
+	w, b := ada(t)
+	now := time.Now()
+	w.now = func() time.Time { return now }
+	thief := w.browser()
+	thief.cookies[sessionCookie] = b.cookies[sessionCookie]
+	b.post("/logout")
+	if thief.get("/files/ada"); !strings.HasPrefix(thief.path, "/login") {
+		t.Errorf("a copy of the cookie opens %s", thief.path)
+	}
+	for i := range 10 {
+		w.browser().post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+	}
+	if _, code := b.post("/login", "login", "ada", "password", password); code != http.StatusOK {
+		t.Errorf("behind the address of a guesser: %d", code)
+	}
 }

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/web/page"
 )
 
-const sessionCookie = "redhen_session"
+const sessionCookie = page.SessionCookie
 
 // session returns whose request this is. At redhen.local nobody is logged in.
 func (s *Server) session(q *page.Request) (who account.Session, ok bool) {
@@ -39,10 +39,7 @@ func (s *Server) setCookie(q *page.Request, token string) {
 		s.cfg.Logger.Warn("session", "err", err) // revoked in this moment: the next page asks for the password
 		return
 	}
-	http.SetCookie(q.W, &http.Cookie{
-		Name: sessionCookie, Value: bound, Path: "/", MaxAge: who.MaxAge(),
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: q.R.TLS != nil,
-	})
+	page.SetSession(q.W, q.R, bound, who)
 }
 
 func (q *request) loginPage() error {
@@ -75,7 +72,11 @@ func (q *request) showLogin(f *page.Form) error {
 	body := loginBody{ThisBox: q.ThisBox(), Reset: q.start().Doing == firstboot.AskReset, Passkeys: q.R.TLS != nil && q.domain() != ""}
 	_, none := q.R.Cookie(sessionCookie)
 	body.Lost = none == nil && !f.Failed()
-	return q.Show("login", page.Page{Title: q.Say("login.title"), Form: f, Body: body})
+	p := page.Page{Title: q.Say("login.title"), Form: f, Body: body}
+	if q.R.URL.Query().Get("out") == "here" {
+		p.Note = &page.Note{Text: q.Say("login.out.here")}
+	}
+	return q.Show("login", p)
 }
 
 func (q *request) login() error {
@@ -109,8 +110,7 @@ func (q *request) login() error {
 
 // enter logs a person in; the answer carries the cookie.
 func (q *request) enter(login, password string) error {
-	ctx := account.WithSource(q.R.Context(), q.From())
-	token, s, err := q.cfg.Sessions.Login(ctx, login, password)
+	token, s, err := q.cfg.Sessions.Login(q.R.Context(), login, password)
 	if err == nil {
 		q.setCookie(q.Request, token)
 		q.Who = s
@@ -118,8 +118,13 @@ func (q *request) enter(login, password string) error {
 	return err
 }
 
+// logout ends the session of this browser, so that a copy of its cookie opens nothing either.
 func (q *request) logout() error {
+	to := "/login"
+	if c, err := q.R.Cookie(sessionCookie); err == nil && !q.cfg.Sessions.Logout(q.R.Context(), c.Value) {
+		to += "?out=here"
+	}
 	http.SetCookie(q.W, &http.Cookie{Name: sessionCookie, Path: "/", MaxAge: -1, HttpOnly: true, SameSite: http.SameSiteLaxMode})
-	q.Redirect("/login")
+	q.Redirect(to)
 	return nil
 }

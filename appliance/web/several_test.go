@@ -54,18 +54,6 @@ func TestZip(t *testing.T) {
 	}
 }
 
-// TestAZipNamesWhatIsMissing: what cannot be read does not take the rest away, and is not
-// silently left out.
-func TestAZipNamesWhatIsMissing(t *testing.T) {
-	w, b := ada(t)
-	b.upload("/files/ada?do=upload", "files", "film.mp4", strings.Repeat("x", 3<<20), "hens.txt", "red hens")
-	w.store("ada").LoseBytes()
-	got := unzip(t, []byte(b.body(b.do(httptest.NewRequest("GET", "/zip/ada/", nil)))))
-	if len(got) != 2 || got["hens.txt"] != "red hens" || !strings.Contains(got["Not in here.txt"], "/film.mp4: ") {
-		t.Errorf("%q", got)
-	}
-}
-
 func TestSeveral(t *testing.T) {
 	_, b := ada(t)
 	b.post("/files/ada?do=mkdir", "folder", "Garden")

@@ -120,6 +120,8 @@ type Sessions interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
 	Verify(token string) (account.Session, error)
 	Renew(token string) (string, account.Session, error)
+	// Logout ends a session; false: at other boxes only when they are in reach.
+	Logout(ctx context.Context, token string) (everywhere bool)
 	// Bind gives a session for a browser, which shows it at one host name alone.
 	Bind(token, host string) (string, account.Session, error)
 	// Issue logs somebody in who proved otherwise who they are.

@@ -1,15 +1,19 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
 	"redhen/appliance/web/parcel"
+	"redhen/raftnode"
+	"redhen/raftnode/chunk"
 )
 
 // asZip sends a folder with all that is in it as one file.
@@ -35,77 +39,160 @@ func (p place) sendZip(name string, infos []space.Info) error {
 	h := p.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", attachment(name+".zip"))
-	z := zipping{place: p, out: parcel.New(p.W)}
-	top := z.out.Top()
-	for _, info := range infos {
-		if info.Path == "/" {
-			z.inside(info, top)
-		} else {
-			z.add(info, top)
-		}
+	if p.R.Method == http.MethodHead {
+		return nil
 	}
-	z.nameMissing(top)
+	z, ctx := zipping{place: p, out: parcel.New(p.W)}, raftnode.InHaste(p.R.Context())
+	if len(infos) == 1 && infos[0].Path == "/" {
+		infos = z.list(ctx, infos[0])
+	}
+	z.addAll(ctx, infos, z.out.Top())
+	z.addDeep(ctx)
+	z.note(z.out.Top(), z.Say("zip.missing.file"), z.Say("zip.missing.text"), z.missing)
 	if p.R.Context().Err() != nil || z.broken != nil || z.out.Close() != nil {
 		panic(http.ErrAbortHandler) // the browser left; else a cut line says more than a zip without its end
 	}
 	return nil
 }
 
+// A file is read before its first byte is sent, so that one with a hole is left out cleanly.
+const (
+	zipHolds  = 8 << 20         // bytes that need not be read twice for that
+	zipProves = 5 * time.Second // of the rest what can be read so soon: the browser hears nothing meanwhile
+)
+
 // zipping is a zip on its way.
 type zipping struct {
 	place
-	out     *parcel.Writer
-	missing []string // a line each
-	broken  error    // the line
+	out      *parcel.Writer
+	patience parcel.Patience
+	head     []byte       // of the file at hand
+	deep     []space.Info // folders that no computer could unpack in their place
+	missing  []string     // a line each
+	broken   error        // the line
 }
 
-// add packs a file, or a folder and what is in it.
-func (z *zipping) add(info space.Info, into *parcel.Folder) {
-	switch {
-	case z.broken != nil || z.R.Context().Err() != nil:
-	case !info.Dir:
-		z.file(info, into)
-	default:
-		inner, err := into.Folder(info.Name, moment(info).In(z.cfg.Now().Location()))
-		if z.broken = err; err == nil {
-			z.inside(info, inner)
+// addAll packs files, and folders with what is in them.
+func (z *zipping) addAll(ctx context.Context, infos []space.Info, into *parcel.Folder) {
+	for _, info := range infos {
+		into.Keep(info.Name)
+	}
+	for _, info := range infos {
+		switch {
+		case z.broken != nil || ctx.Err() != nil:
+			return
+		case !info.Dir:
+			if err := z.file(ctx, info, into); err != nil {
+				z.miss(info, err)
+			}
+		case into.Holds(info.Name):
+			z.folder(ctx, info, into)
+		default:
+			z.deep = append(z.deep, info)
 		}
 	}
 }
 
-func (z *zipping) inside(dir space.Info, into *parcel.Folder) {
-	list, err := z.fs.List(z.R.Context(), dir.Path)
+// folder packs one, and returns where it stands.
+func (z *zipping) folder(ctx context.Context, dir space.Info, into *parcel.Folder) string {
+	inner, err := into.Folder(dir.Name, moment(dir).In(z.cfg.Now().Location()))
+	if z.broken = err; err == nil {
+		z.addAll(ctx, z.list(ctx, dir), inner)
+	}
+	return inner.Path()
+}
+
+// addDeep packs the folders that lie too deep into one at the top, and says where they belong.
+func (z *zipping) addDeep(ctx context.Context) {
+	if len(z.deep) == 0 || z.broken != nil {
+		return
+	}
+	var into *parcel.Folder
+	var lines []string
+	into, z.broken = z.out.Top().Folder(z.Say("zip.deep.folder"), z.cfg.Now())
+	for i := 0; i < len(z.deep) && z.broken == nil; i++ { // they become more on the way
+		dir := z.deep[i]
+		lines = append(lines, z.Say("zip.deep", "here", z.folder(ctx, dir, into), "name", dir.Path))
+	}
+	z.note(into, z.Say("zip.deep.file"), z.Say("zip.deep.text"), lines)
+}
+
+func (z *zipping) list(ctx context.Context, dir space.Info) (list []space.Info) {
+	err := z.try(ctx, func() (err error) {
+		list, err = z.fs.List(ctx, dir.Path)
+		return err
+	})
 	if err != nil {
 		z.miss(dir, err)
 	}
-	for _, child := range list {
-		z.add(child, into)
-	}
+	return list
 }
 
-func (z *zipping) file(info space.Info, into *parcel.Folder) {
-	file, err := z.fs.Open(z.R.Context(), info.Path)
+// file packs a file whole, or returns why it cannot be read.
+func (z *zipping) file(ctx context.Context, info space.Info, into *parcel.Folder) error {
+	var file *space.File
+	err := z.try(ctx, func() (err error) {
+		file, err = z.fs.Open(ctx, info.Path)
+		return err
+	})
 	if err != nil {
-		z.miss(info, err)
-		return
+		return err
 	}
 	defer file.Close()
-	sight, err := file.Look() // a file of which nothing can be read has no place in the zip
+	var sight space.Sight
+	err = z.try(ctx, func() (err error) {
+		if sight, err = file.Look(); err != nil {
+			return err
+		}
+		return z.prove(file)
+	})
 	if err != nil {
-		z.miss(info, err)
-		return
+		return err
 	}
-	w, err := into.File(sight.Kind.Called(info.Name), moment(info).In(z.cfg.Now().Location()), sight.Kind.Class == kind.Text)
-	if err != nil {
-		z.broken = err
-		return
+	var w io.Writer
+	w, z.broken = into.File(sight.Kind.Called(info.Name), moment(info).In(z.cfg.Now().Location()), sight.Kind.Class == kind.Text)
+	for at := int64(0); z.broken == nil && len(z.head) > 0; {
+		if _, z.broken = w.Write(z.head); z.broken != nil {
+			break
+		}
+		at += int64(len(z.head))
+		if err := z.try(ctx, func() error { return z.read(file, at, chunk.Size) }); err != nil {
+			z.broken = z.out.Drop()
+			return err
+		}
 	}
-	read := &patient{ctx: z.R.Context().Done(), r: file}
-	if _, err := io.Copy(w, read); read.err != nil {
-		z.missing = append(z.missing, z.Say("zip.part", "name", info.Path))
-	} else if err != nil {
-		z.broken = err
+	return nil
+}
+
+// prove reads the head of a file, and sees whether the rest can be read.
+func (z *zipping) prove(file *space.File) error {
+	err := z.read(file, 0, zipHolds)
+	for end := time.Now().Add(zipProves); err == nil && time.Now().Before(end); {
+		if _, err = io.CopyN(io.Discard, file, chunk.Size); err == io.EOF { // not one that wraps it: a line that ended
+			return nil
+		}
 	}
+	return err
+}
+
+// read makes head the bytes from at on, so many at most.
+func (z *zipping) read(file *space.File, at, most int64) error {
+	n := int(min(most, file.Size()-at))
+	z.head = slices.Grow(z.head[:0], n)[:n]
+	_, err := file.Seek(at, io.SeekStart)
+	if err == nil {
+		_, err = io.ReadFull(file, z.head)
+	}
+	return err
+}
+
+// try asks again for what does not come at once from another house.
+func (z *zipping) try(ctx context.Context, fn func() error) (err error) {
+	z.patience.Try(ctx, func() bool {
+		err = fn()
+		return errors.Is(err, space.ErrOwed) || errors.Is(err, space.ErrUnreachable)
+	})
+	return err
 }
 
 // miss notes what is not in the zip, and why.
@@ -115,47 +202,17 @@ func (z *zipping) miss(info space.Info, err error) {
 	}
 }
 
-// nameMissing adds the text that names what is not there, with the mark and the ends of
-// lines by which any computer reads it.
-func (z *zipping) nameMissing(top *parcel.Folder) {
-	if len(z.missing) == 0 || z.broken != nil {
+// note adds a text if it has lines, with the mark and the ends of lines by which any
+// computer reads it.
+func (z *zipping) note(into *parcel.Folder, name, text string, lines []string) {
+	if len(lines) == 0 || z.broken != nil {
 		return
 	}
-	w, err := top.File(z.Say("zip.missing.file"), z.cfg.Now(), true)
+	w, err := into.File(name, z.cfg.Now(), true)
 	if err == nil {
-		_, err = io.WriteString(w, "\ufeff"+z.Say("zip.missing.text")+"\r\n\r\n"+strings.Join(z.missing, "\r\n")+"\r\n")
+		_, err = io.WriteString(w, "\ufeff"+text+"\r\n\r\n"+strings.Join(lines, "\r\n")+"\r\n")
 	}
 	z.broken = err
-}
-
-// patient reads a file whose bytes come from another house now and then: what does not come
-// at once is asked for again.
-type patient struct {
-	ctx <-chan struct{}
-	r   io.Reader
-	err error // why it gave up
-}
-
-// patience is how often, and how long after each other.
-const (
-	patienceTries = 3
-	patienceFor   = time.Second
-)
-
-// Read reads on.
-func (p *patient) Read(b []byte) (n int, err error) {
-	for try := range patienceTries {
-		if n, err = p.r.Read(b); n > 0 || err == nil || errors.Is(err, io.EOF) {
-			return n, err
-		}
-		select {
-		case <-time.After(patienceFor << try):
-		case <-p.ctx:
-			return 0, err
-		}
-	}
-	p.err = err
-	return n, err
 }
 
 // moment is when something was made, or came here.

@@ -2,16 +2,21 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/api"
+	"redhen/appliance/space"
+	"redhen/appliance/web/parcel"
+	"redhen/provision/alphabet"
 )
 
 func (a *app) exportCommand() *cobra.Command {
@@ -23,20 +28,28 @@ func (a *app) exportCommand() *cobra.Command {
 				return err
 			}
 			defer e.root.Close()
-			if err := e.folder(cmd.Context(), "/"); err != nil {
+			if err := e.all(cmd.Context()); err != nil {
 				return err
 			}
-			return a.done("%s in %s are in %s.", plural(e.files, "file"), plural(e.folders, "folder"), args[1])
+			said := e.report(args[1])
+			if len(e.missing) > 0 {
+				return &api.Error{Code: "export", Sentence: said}
+			}
+			return a.done("%s", said)
 		},
 	}
 }
 
 // export writes one space below one folder, and nowhere else whatever the names are.
 type export struct {
-	box            *api.Client
-	space          string
-	root           *os.Root
-	files, folders int
+	box              *api.Client
+	space            string
+	root             *os.Root
+	files, folders   int
+	patience         parcel.Patience
+	part             string      // the name of a file until it is whole
+	deep             []api.Entry // folders whose path would be too long in their place
+	renamed, missing []string    // a line each
 }
 
 func newExport(box *api.Client, space, dir string) (*export, error) {
@@ -54,52 +67,147 @@ func newExport(box *api.Client, space, dir string) (*export, error) {
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &export{box: box, space: space, root: root}, nil
+	return &export{box: box, space: space, root: root, part: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
-// folder writes what is in a folder of the space, and below.
-func (e *export) folder(ctx context.Context, dir string) error {
-	list, err := e.box.List(ctx, e.space, dir)
+// maxExportPath bounds the path of a folder, in bytes: programs open none of more than 4,096.
+const maxExportPath = 3500
+
+// target is a folder that is being written.
+type target struct {
+	path string
+	parcel.Names
+}
+
+// all writes what can be read and written. It fails only if it cannot begin, or ctx ends.
+func (e *export) all(ctx context.Context) error {
+	if _, err := e.box.Box(ctx); err != nil {
+		return err
+	}
+	list, err := e.list(ctx, "/")
 	if err != nil {
 		return err
+	}
+	top := &target{path: "."}
+	e.entries(ctx, list, top)
+	for len(e.deep) > 0 {
+		list, e.deep = e.deep, nil
+		e.entries(ctx, list, top)
+	}
+	return ctx.Err()
+}
+
+func (e *export) entries(ctx context.Context, list []api.Entry, into *target) {
+	for _, f := range list {
+		into.Keep(f.Name)
 	}
 	for _, f := range list {
-		name := filepath.FromSlash(strings.TrimPrefix(path.Join(dir, f.Name), "/"))
-		if f.Dir {
-			err = e.root.Mkdir(name, 0o755)
-			if err == nil {
-				e.folders++
-				err = e.folder(ctx, path.Join(dir, f.Name))
-			}
-		} else {
-			err = e.file(ctx, f, name)
+		var err error
+		switch {
+		case ctx.Err() != nil:
+			return
+		case !f.Dir:
+			err = e.file(ctx, f, into)
+		case len(into.path)+len(f.Name) > maxExportPath:
+			e.deep = append(e.deep, f)
+		default:
+			err = e.folder(ctx, f, into)
 		}
 		if err != nil {
-			return exportWords(name, err)
+			e.miss(f, err)
 		}
 	}
-	return nil
 }
 
-func (e *export) file(ctx context.Context, f api.Entry, name string) error {
-	out, err := e.root.Create(name)
+// folder writes a folder of the space, and what is below.
+func (e *export) folder(ctx context.Context, f api.Entry, into *target) error {
+	list, err := e.list(ctx, f.Path)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(e.box.Get(ctx, e.space, path.Join("/", filepath.ToSlash(name)), out), out.Close())
+	at, err := e.place(f, into, func(at string) error { return e.root.Mkdir(at, 0o755) })
+	if err == nil {
+		e.folders++
+		e.entries(ctx, list, &target{path: at})
+	}
+	return err
+}
+
+func (e *export) list(ctx context.Context, dir string) (list []api.Entry, err error) {
+	e.patience.Try(ctx, func() bool {
+		list, err = e.box.List(ctx, e.space, dir)
+		return mayCome(err)
+	})
+	return list, err
+}
+
+// file writes a file, which gets its name when it is whole.
+func (e *export) file(ctx context.Context, f api.Entry, into *target) (err error) {
+	defer e.root.Remove(e.part) // gone when all went well
+	e.patience.Try(ctx, func() bool {
+		var out *os.File
+		if out, err = e.root.Create(e.part); err == nil {
+			err = errors.Join(e.box.Get(ctx, e.space, f.Path, out), out.Close())
+		}
+		return mayCome(err)
+	})
 	if err != nil {
 		return err
 	}
-	e.files++
-	return e.root.Chtimes(name, f.ModTime, f.ModTime)
+	e.root.Chtimes(e.part, f.ModTime, f.ModTime) // a disk that keeps no dates still has the bytes
+	if _, err = e.place(f, into, func(at string) error { return e.root.Rename(e.part, at) }); err == nil {
+		e.files++
+	}
+	return err
 }
 
-// exportWords leaves the box's own words, and finds some for the disk's errors.
-func exportWords(name string, err error) error {
-	if _, ok := errors.AsType[*api.Error](err); ok || errors.Is(err, context.Canceled) {
-		return err
+// place has something made under its name, mended; where the disk refuses that, or takes it
+// for another one, under a plain name.
+func (e *export) place(f api.Entry, into *target, create func(at string) error) (at string, err error) {
+	for _, name := range []string{f.Name, parcel.Plain(f.Name)} {
+		at, err = filepath.Join(into.path, into.Free(name)), syscall.EEXIST
+		if _, absent := e.root.Lstat(at); absent != nil {
+			err = create(at)
+		}
+		if err == nil {
+			break
+		}
 	}
-	return &api.Error{Code: "export", Sentence: fmt.Sprintf("The export ended at %s: %v. The circle's files are untouched. Make room or choose another folder, then export again.", name, err)}
+	if lifted := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (lifted || filepath.Base(at) != f.Name) {
+		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", alphabet.Shown(f.Path), at))
+	}
+	return at, err
+}
+
+// mayCome reports whether to ask again may help.
+func mayCome(err error) bool {
+	said, ok := errors.AsType[*api.Error](err)
+	return ok && said.Sentence != space.Explain(space.ErrNotFound).String()
+}
+
+// miss notes what is lacking, in the box's own words or the disk's.
+func (e *export) miss(f api.Entry, err error) {
+	name, why := alphabet.Shown(f.Path), err.Error()
+	if f.Dir {
+		name += "/ and all in it"
+	}
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
+		why = fmt.Sprintf("This disk did not take it (%v). Make room, or choose another disk.", no)
+	}
+	e.missing = append(e.missing, name+": "+why)
+}
+
+// report says what was written, and last what was not.
+func (e *export) report(dir string) string {
+	said := fmt.Sprintf("%s in %s are in %s.", plural(e.files, "file"), plural(e.folders, "folder"), dir)
+	if len(e.renamed) > 0 {
+		said += "\nUnder another name, since not every computer takes the right one:\n  " + strings.Join(e.renamed, "\n  ")
+	}
+	if len(e.missing) > 0 {
+		said += fmt.Sprintf("\nMissing:\n  %s\nThe export is not complete: %d missing, named above. All that it has is whole, and the circle's files are untouched. Keep it, and export again later into another folder.",
+			strings.Join(e.missing, "\n  "), len(e.missing))
+	}
+	return said
 }
 
 func plural(n int, word string) string {

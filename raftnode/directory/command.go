@@ -264,7 +264,7 @@ func (c *Command) check() error {
 // EncodeCommand refuses what DecodeCommand would refuse.
 func EncodeCommand(c Command) ([]byte, error) {
 	if err := c.check(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	b, err := wire.Marshal(c)
 	if err != nil {

@@ -20,6 +20,9 @@ var ErrUnknown = errors.New("directory: command of an unknown kind")
 // ErrDamaged says that a stored record cannot be read.
 var ErrDamaged = errors.New("directory: damaged record")
 
+// ErrMalformed says that a command is not encoded, since a value in it is out of bounds.
+var ErrMalformed = errors.New("directory: no possible command")
+
 // Machine applies commands and gives views. It remembers rosters that it has
 // verified, so that a chain is verified once and not at every look; it holds
 // nothing else. The zero value is ready; it is safe for concurrent use.

@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 
-	"redhen/appliance/account"
 	"redhen/appliance/web/page"
 )
 
@@ -47,8 +46,7 @@ func (p *Pages) eraseAll(q *page.Request, f *page.Form) error {
 		f.Wrong("box-name", "retire.name", "box", q.ThisBox().Box)
 		return again(f)
 	}
-	ctx := account.WithSource(q.R.Context(), q.From())
-	if _, _, err := p.Sessions.Login(ctx, q.Who.Name, f.Get("password")); err != nil {
+	if _, _, err := p.Sessions.Login(q.R.Context(), q.Who.Name, f.Get("password")); err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
 	return p.anew(q)

@@ -19,10 +19,11 @@ type Form struct {
 	// Error is wrong with the whole.
 	Error string
 
-	keep  func(password string) (id string)
-	kept  map[string]string // the passwords that are kept for the next try, by field
-	wrong []Field           // in the order of the page, once that was rendered; see Show
-	whole bool              // the page has a place for Error
+	blamed error // what Blame was told last
+	keep   func(password string) (id string)
+	kept   map[string]string // the passwords that are kept for the next try, by field
+	wrong  []Field           // in the order of the page, once that was rendered; see Show
+	whole  bool              // the page has a place for Error
 }
 
 // NewForm returns an empty form.
@@ -98,6 +99,7 @@ func (f *Form) Blame(err error, fields ...string) bool {
 	if !ok {
 		return false
 	}
+	f.blamed = err
 	if _, named := f.Values["login"]; !named && errors.Is(err, account.ErrWrong) {
 		text = f.words.Say("error.old-password") // no name was asked
 	}

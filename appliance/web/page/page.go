@@ -222,7 +222,9 @@ func (q *Request) Show(name string, p Page) error {
 		return fmt.Errorf("page %s: %w", name, err)
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if p.Form.Failed() {
+	if p.Form.Failed() && account.RetryAfter(q.W.Header(), p.Form.blamed) {
+		q.W.WriteHeader(http.StatusTooManyRequests)
+	} else if p.Form.Failed() {
 		q.W.WriteHeader(http.StatusUnprocessableEntity)
 	}
 	_, err := q.W.Write(b.Bytes())
@@ -266,6 +268,9 @@ func (q *Request) Fail(err error) {
 	trouble := space.ExplainIn(q.Words, err)
 	if _, text, ok := Blame(q.Words, err); ok {
 		trouble = space.Trouble{Status: http.StatusBadRequest, What: text}
+	}
+	if account.RetryAfter(q.W.Header(), err) {
+		trouble.Status = http.StatusTooManyRequests
 	}
 	if trouble.Status == http.StatusInternalServerError && !errors.Is(err, q.R.Context().Err()) {
 		q.Logger.Error("page", "path", path.Clean(q.R.URL.Path), "err", err)

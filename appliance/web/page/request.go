@@ -34,6 +34,7 @@ type Handler func(*Request) error
 // Request returns the request of somebody who is not known yet.
 func (s *Site) Request(w http.ResponseWriter, r *http.Request) *Request {
 	q := &Request{Site: s, W: w, R: r}
+	q.R = r.WithContext(account.WithMarks(account.WithSource(r.Context(), q.From()), marks(r)))
 	q.Speak(words.Prefer(r, s.Languages))
 	return q
 }

@@ -1,0 +1,173 @@
+package appliance
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/web/page"
+	"redhen/raftnode/catalog"
+)
+
+// inSource returns what the group of a pattern matches in the code below a folder, so that a new
+// route or field is tried without anybody's thinking of it.
+func inSource(t *testing.T, dir, pattern string) (found []string) {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		for _, m := range re.FindAllSubmatch(b, -1) {
+			found = append(found, string(m[1]))
+		}
+		return err
+	})
+	if err != nil || len(found) == 0 {
+		t.Fatalf("%s in %s: none, %v", pattern, dir, err)
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+const routePattern = `"((?:GET|POST|PUT|DELETE) /[^" ]*)"`
+
+// absurd are numbers and IDs that name nothing, well formed or not.
+func absurd(b *box) []string {
+	return []string{
+		"", "0", "-1", "9223372036854775807", "\x00\xff", strings.Repeat("9", 300),
+		strings.Repeat("ab", 8), strings.Repeat("ab", 32), catalog.NodeID{}.String(), catalog.NodeID{7}.String(),
+		catalog.WriteID{Box: b.key.BoxID(), Inc: 1, Seq: 1 << 63}.String(),
+		"12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5",
+	}
+}
+
+// walker sends requests of the keeper, and minds the answer 500.
+type walker struct {
+	t     *testing.T
+	door  http.Handler
+	token string
+}
+
+var wildcard = regexp.MustCompile(`\{[a-z.]+\}`)
+
+// send puts a value wherever the route leaves something open.
+func (w walker) send(route, value, body string, header ...string) *httptest.ResponseRecorder {
+	ctx, done := context.WithTimeout(w.t.Context(), 2*time.Second)
+	defer done()
+	method, target, _ := strings.Cut(wildcard.ReplaceAllLiteralString(strings.ReplaceAll(route, "{$}", ""), url.PathEscape(value)), " ")
+	r := httptest.NewRequestWithContext(ctx, method, "http://localhost"+target, strings.NewReader(body))
+	for h := range slices.Chunk(append(header, "Origin", "http://localhost", "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"), 2) {
+		r.Header.Set(h[0], h[1])
+	}
+	r.AddCookie(&http.Cookie{Name: page.SessionCookie, Value: w.token})
+	r.SetBasicAuth("anna", password)
+	answer := httptest.NewRecorder()
+	w.door.ServeHTTP(answer, r)
+	if answer.Code == http.StatusInternalServerError {
+		w.t.Errorf("%.60s with %.40q (%.60s %.20q): 500", route, value, body, header)
+	}
+	return answer
+}
+
+func TestNoAbsurdValueIsAFaultOfTheBox(t *testing.T) {
+	b := runBox(t, t.TempDir())
+	b.found(t)
+	token, _, err := b.accounts.Login(t.Context(), "anna", password)
+	if err == nil {
+		token, _, err = b.accounts.Bind(token, "localhost")
+	}
+	if code, _, _ := b.do(t, "PUT", "/dav/anna/a.txt", password, strings.NewReader("a")); err != nil || code != http.StatusCreated {
+		t.Fatal(code, err)
+	}
+	public := walker{t, b.publicDoors(t.Context()), token}
+	public.webDAV(absurd(b))
+	public.pages(absurd(b))
+	if code := public.send("GET /get/anna/a.txt", "", "").Code; code != http.StatusOK {
+		t.Errorf("the walk lost its session or its file on the way: %d", code)
+	}
+	walker{t: t, door: b.localDoor()}.api(absurd(b))
+}
+
+func (w walker) pages(values []string) {
+	fields := inSource(w.t, "web", `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`)
+	routes := slices.DeleteFunc(inSource(w.t, "web", routePattern), func(r string) bool { return r == "POST /logout" || r == "POST /me/password" })
+	for _, r := range routes {
+		if own := strings.Replace(r, "{space}", "anna", 1); own != r {
+			routes = append(routes, own, strings.Replace(own, "{path...}", "a.txt", 1))
+		}
+	}
+	for _, do := range inSource(w.t, "web/change.go", `case "([a-z]+)":`) {
+		routes = append(routes, "POST /files/anna?do="+do)
+	}
+	routes = append(routes, "POST /files/anna/a.txt?do=restore", "POST /files/anna/a.txt?do=replace")
+	for _, v := range values {
+		form := url.Values{}
+		for _, f := range fields {
+			form.Set(f, v)
+		}
+		form.Set("password", password)
+		for _, route := range routes {
+			if strings.HasPrefix(route, "POST") {
+				w.send(route, v, form.Encode())
+			} else {
+				w.send(route+"?"+form.Encode(), v, "")
+			}
+		}
+		for _, query := range []string{"size={v}", "size=0&modified={v}"} {
+			w.send("POST /upload/anna/b.txt?"+query, v, "")
+		}
+	}
+}
+
+func (w walker) webDAV(values []string) {
+	names := append(inSource(w.t, "dav", `"(X-[A-Za-z-]+)"`), "Timeout", "Lock-Token")
+	for _, v := range values {
+		header := []string{"Destination", "/dav/anna/copy.txt"}
+		for _, name := range names {
+			header = append(header, name, v)
+		}
+		for _, method := range []string{"PUT", "GET", "PROPFIND", "LOCK", "UNLOCK", "COPY"} {
+			for _, more := range [][]string{nil, {"Depth", v}, {"If", "(<" + v + ">)"}, {"If-Match", `"` + v + `"`}, {"Lock-Token", "<" + v + ">"}} {
+				w.send(method+" /dav/anna/c.txt", v, "", slices.Concat(header, more)...)
+			}
+		}
+	}
+}
+
+// api tries each field that a route takes, alone and with all its others.
+func (w walker) api(values []string) {
+	fields := inSource(w.t, "api", `json:"([a-zA-Z_]+)`)
+	for _, route := range inSource(w.t, "api", routePattern) {
+		takes := func(field string) bool {
+			return !strings.Contains(w.send(route, "x", fmt.Sprintf(`{%q:null}`, field)).Body.String(), "could not read")
+		}
+		var own []string
+		if !takes("no such field") {
+			own = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return f == "password" || !takes(f) })
+		}
+		for _, v := range values {
+			var all []string
+			for _, f := range own {
+				text := fmt.Sprintf(`%q:%q`, f, v)
+				all = append(all, text)
+				w.send(route, v, "{"+text+"}")
+				w.send(route, v, fmt.Sprintf(`{%q:%s}`, f, v))
+			}
+			for _, r := range []string{route, strings.NewReplacer("{login}", "anna", "{space}", "anna").Replace(route)} {
+				w.send(r+"?limit={v}&path={v}&box={v}", v, "{"+strings.Join(all, ",")+"}")
+			}
+		}
+	}
+}

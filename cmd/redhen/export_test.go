@@ -1,0 +1,56 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"redhen/appliance/api"
+)
+
+func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
+	state, out := t.TempDir(), t.TempDir()
+	l, err := api.Listen(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	box := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.FormValue("path") {
+		case "/":
+			var list []api.Entry
+			for _, name := range []string{"half", "folder", `..\x`, "whole"} {
+				list = append(list, api.Entry{Path: "/" + name, Name: name, Dir: name == "folder"})
+			}
+			json.NewEncoder(w).Encode(list)
+		case "/folder":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case "/half":
+			w.Header().Set("Content-Length", "4")
+			fallthrough
+		default:
+			io.WriteString(w, "{}")
+		}
+	})}
+	go box.Serve(l)
+	defer box.Close()
+	synctest.Test(t, func(t *testing.T) {
+		e, err := newExport(api.NewClient(state), "mia", out)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer e.root.Close()
+		err = e.all(t.Context())
+		if said := e.report(out); err != nil || !strings.Contains(said, "/half: ") || !strings.Contains(said, "/folder/ and all in it: ") {
+			t.Errorf("%s, %v", said, err)
+		}
+	})
+	there, err := os.ReadDir(out)
+	if !slices.EqualFunc(there, []string{"___x", "whole"}, func(f os.DirEntry, name string) bool { return f.Name() == name }) {
+		t.Errorf("written: %v, %v", there, err)
+	}
+}
