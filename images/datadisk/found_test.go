@@ -18,6 +18,7 @@ import (
 	"redhen/images/datapart"
 	"redhen/images/layout"
 	"redhen/provision/seed"
+	"redhen/provision/statedir"
 )
 
 func must(t *testing.T, err error) {
@@ -59,7 +60,7 @@ func newCard(t *testing.T, started bool) medium {
 		must(t, datapart.Make(data, layout.DataMin))
 		_, err := io.Copy(io.NewOffsetWriter(f, layout.DataStart), io.NewSectionReader(data, 0, 1<<20))
 		must(t, err)
-		put(t, m.files, march, boxKey)
+		put(t, m.files, march, statedir.Key)
 	}
 	return m
 }
@@ -80,7 +81,7 @@ func put(t *testing.T, dir string, at time.Time, names ...string) {
 // served has a box of a circle keep its data there, until some day.
 func (m medium) served(t *testing.T, until time.Time) medium {
 	t.Helper()
-	put(t, m.files, until, boxKey, "shards/0000000000000001-1.db", "raftlog/00000001.seg")
+	put(t, m.files, until, statedir.Key, "shards/0000000000000001-1.db", "raftlog/00000001.seg")
 	return m
 }
 
@@ -174,7 +175,7 @@ func TestGoingOnErasesNobodysData(t *testing.T) {
 
 func TestTheWifiOfTheNewCardStays(t *testing.T) {
 	card, old := t.TempDir(), newDisk(t).served(t, march).files
-	put(t, card, march, boxKey)
+	put(t, card, march, statedir.Key)
 	kept := func(dir string) seed.Path { return seed.Path(filepath.Join(dir, layout.DiskState, settings)) }
 	attic, barn := seed.Wifi{SSID: "Attic", Passphrase: "correct horse"}, seed.Wifi{SSID: "Barn"}
 	must(t, seed.Save(kept(card), seed.Seed{House: "New", Wifi: []seed.Wifi{attic}}))
@@ -183,5 +184,16 @@ func TestTheWifiOfTheNewCardStays(t *testing.T) {
 	must(t, err)
 	if got, _ := seed.Load(kept(old)); !got.Equal(seed.Seed{House: "Mill", Wifi: []seed.Wifi{attic, barn}}) {
 		t.Errorf("got\n%s", seed.Render(got))
+	}
+}
+
+// Rule: the disk of a box that is damaged is not taken for one without a box.
+func TestADamagedBoxIsFound(t *testing.T) {
+	for _, left := range []string{"shards/0000000000000001-1.db", statedir.Members} {
+		disk := t.TempDir()
+		put(t, disk, march, left)
+		if err := hasBox(disk); err != nil {
+			t.Errorf("with %s alone: %v", left, err)
+		}
 	}
 }

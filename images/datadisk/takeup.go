@@ -16,7 +16,6 @@ import (
 
 // What is known here of a state directory.
 const (
-	boxKey   = statedir.Key
 	settings = statedir.Seed
 	replicas = statedir.Shards + "/*" + statedir.DotDB // a box has some once it is in a circle
 	logs     = statedir.Log + "/*"                     // written at every change
@@ -54,16 +53,17 @@ func hasBox(dir string) error {
 	if o, _, _ := Read(dir); o.Moved { // what is left here is old, and must never run
 		return fmt.Errorf("the data of that card has moved to “%s”", o.Words)
 	}
-	state := filepath.Join(dir, layout.DiskState)
-	if _, err := os.Stat(filepath.Join(state, boxKey)); err != nil || !inCircle(state) {
+	if !inCircle(filepath.Join(dir, layout.DiskState)) {
 		return errors.New("the disk has no box's data")
 	}
 	return nil
 }
 
+// inCircle reports whether a state directory is that of a box in a circle, be it one that has lost its key or its states.
 func inCircle(state string) bool {
 	some, _ := fs.Glob(os.DirFS(state), replicas) // fails for a bad pattern alone
-	return len(some) > 0
+	_, err := os.Stat(filepath.Join(state, statedir.Members))
+	return len(some) > 0 || err == nil
 }
 
 // carryWifi keeps a box on the network by which somebody reached it just now: the old board
