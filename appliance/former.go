@@ -85,13 +85,14 @@ func (a *Appliance) heedCard(ctx context.Context) error {
 	if a.cfg.Boot == "" {
 		return nil
 	}
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(2 * a.cfg.TryAgain):
+	}
 	asked, err := seed.TakeAnew(seed.Dir(a.cfg.Boot))
 	if asked && err == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(2 * a.cfg.TryAgain):
-			err = a.SetAside()
-		}
+		err = a.SetAside()
 	}
 	if asked && err != nil {
 		a.log.Warn("card asks to begin anew, which is not done", "err", err)

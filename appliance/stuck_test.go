@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ import (
 	"redhen/appliance/update"
 	"redhen/appliance/words"
 	"redhen/board/panel"
+	"redhen/board/wifi/setup"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/statedir"
@@ -131,6 +133,9 @@ func TestABoxWithoutItsRecords(t *testing.T) {
 	}
 	if !slices.Contains(b.answersTo(), "hen") || (&air{Appliance: b.Appliance, begun: time.Now()}).password() == "" {
 		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.answersTo())
+	}
+	if b.node.Sweep(t.Context()) == nil {
+		t.Error("it takes the bytes of the files for garbage")
 	}
 	if !b.start.Seed().Reset.Wanted || b.healthy(t.Context()) == nil {
 		t.Error("the card's wish is forgotten, or a release on trial would stay")
@@ -327,5 +332,45 @@ func TestAFoundingThatWasCutShort(t *testing.T) {
 			b = runBox(t, b.cfg.Dir)
 		}
 		b.found(t)
+	}
+}
+
+// Rule: on its own network, whose password only its keeper has, a box that is stuck can be given another Wi-Fi.
+func TestAStuckBoxTakesAnotherWifi(t *testing.T) {
+	cfg := config(t.TempDir())
+	cfg.Wifi = &Wifi{}
+	must(t, cfg.validate())
+	a := newAppliance(cfg)
+	a.halted.Store(&stuck.Reason{Code: stuck.NoStart})
+	a.openCard()
+	door := a.air.atDoor(a.publicGate(nil), a.claimed)
+	for at, want := range map[string]int{"192.168.1.5": 503, setup.Address: 200} {
+		for _, method := range []string{"GET", "POST"} {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(at), Port: 80})
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, "http://"+at+"/wifi", strings.NewReader("other="+at))
+			r.Header.Set("Origin", "http://"+at)
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			if door.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%s at %s: %d, want %d", method, at, w.Code, want)
+			}
+		}
+	}
+	if got := a.air.Known(); !slices.Equal(got, []string{setup.Address}) {
+		t.Errorf("it joins %q", got)
+	}
+}
+
+func TestThePanelOfABoxThatIsTooOld(t *testing.T) {
+	d, cfg := &display{lit: make(chan panel.Light, 100)}, config(t.TempDir())
+	cfg.Panel.Light, cfg.Update = lamp{d}, &update.Config{System: onTrial{}}
+	a, err := Open(cfg)
+	must(t, err)
+	a.tooOld = true
+	var wg sync.WaitGroup
+	wg.Go(func() { a.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	awaits(t, "a light", func() bool { return len(d.lit) > 0 })
+	if s, _ := a.panelNow(t.Context()); <-d.lit != panel.Trouble || !strings.Contains(s.State, "needs an update") {
+		t.Errorf("no trouble, or the screen says %q", s.State)
 	}
 }

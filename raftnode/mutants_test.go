@@ -23,6 +23,7 @@ type mutant struct {
 	before string // stands in it exactly once; who changes it changes it here, too
 	after  string // may ask mistaken(NAME)
 	story  string // the test that has to fail: of one of the random stories, seed after seed
+	in     string // the package of that test, from raftnode/; empty: this one
 	quick  bool   // caught within seconds: part of make test
 }
 
@@ -35,6 +36,34 @@ var mutants = []mutant{{
 	name: "skip the fsync of the log", story: circles, quick: true, file: "raftlog/write.go",
 	before: "	if err := s.file.Sync(); err != nil {",
 	after:  "	sync := s.file.Sync\n	if mistaken(NAME) {\n		sync = func() error { return nil }\n	}\n	if err := sync(); err != nil {",
+}, {
+	name: "take a box with chunks for new", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", file: "remains.go",
+	before: "\tfor range chunks.All() {",
+	after:  "\tfor range chunks.All() {\n\t\tif mistaken(NAME) {\n\t\t\tbreak\n\t\t}",
+}, {
+	name: "let a box without records be claimed", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", file: "../appliance/circle/circle.go",
+	before: "c.belonged.Load() || ",
+	after:  "c.belonged.Load() && !mistaken(NAME) || ",
+}, {
+	name: "make a new key beside old data", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", file: "../appliance/identity.go",
+	before: "a.remains == raftnode.OfNothing ||",
+	after:  "mistaken(NAME) || a.remains == raftnode.OfNothing ||",
+}, {
+	name: "leave the doors of a stuck box open", story: "TestABoxWithoutItsRecords", in: "../appliance", file: "../appliance/lacking.go",
+	before: "why := a.Stuck(); !why.IsZero() {",
+	after:  "why := a.Stuck(); !why.IsZero() && !mistaken(NAME) {",
+}, {
+	name: "take writes without a key", story: "TestABoxWithoutItsKey", in: "../appliance", file: "../appliance/lacking.go",
+	before: "&& fetchesFiles(r):",
+	after:  "&& (fetchesFiles(r) || mistaken(NAME) && r.Method == \"PUT\"):",
+}, {
+	name: "sweep without the records", story: "TestABoxWithoutItsRecords", in: "../appliance", file: "roots.go",
+	before: "\t\treturn ErrNoCircle // nor",
+	after:  "\t\tif mistaken(NAME) {\n\t\t\treturn nil\n\t\t}\n\t\treturn ErrNoCircle // nor",
+}, {
+	name: "vote again under forgotten numbers", story: "TestOneOfTwoLosesAllItsStates", in: "../appliance/appliancetest", file: "numberless.go",
+	before: "if n.replica(shard) != nil {",
+	after:  "if n.replica(shard) != nil || mistaken(NAME) {",
 }, {
 	name: "skip the fsync of a chunk", story: circles, file: "chunk/chunk.go",
 	before: "	return name, file.Sync()",
@@ -182,8 +211,8 @@ func planted() (map[string]string, error) {
 	return files, nil
 }
 
-// buildMutants compiles this package's tests with all mistakes planted.
-func buildMutants(t *testing.T) (binary string) {
+// buildMutants compiles a package's tests with all mistakes planted.
+func buildMutants(t *testing.T, pkg string) (binary string) {
 	t.Helper()
 	files, err := planted()
 	if err != nil {
@@ -210,7 +239,7 @@ func buildMutants(t *testing.T) (binary string) {
 		t.Fatal(err)
 	}
 	binary = filepath.Join(dir, "mutants.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, ".")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, "./"+pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the mutants: %v\n%s", err, out)
 	}
@@ -227,8 +256,8 @@ func TestMutants(t *testing.T) {
 	if seeds == 0 {
 		seeds = 100
 	}
-	binary := buildMutants(t)
-	if out, err := runMutant(t, binary, mutant{name: "none", story: two}, 2); err != nil {
+	binaries := map[string]string{"": buildMutants(t, "")}
+	if out, err := runMutant(t, binaries[""], mutant{name: "none", story: two}, 2); err != nil {
 		t.Fatalf("without a mistake: %v\n%s", err, out)
 	}
 	tried := 0
@@ -237,6 +266,10 @@ func TestMutants(t *testing.T) {
 			continue
 		}
 		tried++
+		if binaries[m.in] == "" {
+			binaries[m.in] = buildMutants(t, m.in)
+		}
+		binary := binaries[m.in]
 		t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
@@ -257,7 +290,10 @@ func TestMutants(t *testing.T) {
 func runMutant(t *testing.T, binary string, m mutant, seeds uint64) (string, error) {
 	ctx, end := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer end()
-	run := exec.CommandContext(ctx, binary, "-test.run", "^"+m.story+"$", "-test.v", "-test.failfast", "-seeds", fmt.Sprint(seeds))
+	run := exec.CommandContext(ctx, binary, "-test.run", "^"+m.story+"$", "-test.v", "-test.failfast")
+	if run.Dir = m.in; m.in == "" {
+		run.Args = append(run.Args, "-seeds", fmt.Sprint(seeds))
+	}
 	run.Env = append(os.Environ(), "REDHEN_MISTAKE="+m.name)
 	out, err := run.CombinedOutput()
 	return string(out), err

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -41,6 +42,10 @@ func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) erro
 			return err
 		}
 	}
+	rep := n.replica(ident.CircleShard)
+	if last, err := rep.log.LastIndex(); err != nil || appliedIndex(rep.state) < last {
+		return err // its log may tell of more
+	}
 	return onefile.Remove(n.numberlessPath())
 }
 
@@ -49,6 +54,7 @@ func (n *Node) findCircle(ctx context.Context) {
 	for n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
 		err := n.holdAsCounted(ctx)
 		if err == nil {
+			n.circleNews()
 			return
 		}
 		n.log.Debug("records of the circle not to be had now", "err", err)
@@ -69,8 +75,51 @@ func (n *Node) holdAsCounted(ctx context.Context) error {
 	if id == 0 {
 		return errNotCounted
 	}
+	if err := n.borrowRecords(ctx, id, n.renewOffers(ctx)); err != nil {
+		return err
+	}
 	if err := n.useNumber(ident.CircleShard, id); err != nil {
 		return err
 	}
 	return n.begin(ctx, ident.CircleShard, id, nil)
+}
+
+// borrowRecords gives a replica that has no log either the state of a friend. It may have to wait for all the
+// others before it votes again; for the box to know its people, one is enough.
+func (n *Node) borrowRecords(ctx context.Context, id ident.ReplicaID, from []ident.BoxID) error {
+	if len(from) == 0 {
+		return ErrApart
+	}
+	if last, err := n.cfg.Log.Shard(ident.CircleShard).LastIndex(); err != nil || last > 0 {
+		return err
+	}
+	if err := n.fetchCopy(ctx, ident.CircleShard, from, id); err != nil {
+		return err
+	}
+	return onefile.Rename(n.theirsPath(ident.CircleShard), n.statePath(ident.CircleShard, id))
+}
+
+// renewOffers has the others offer the circle's records as they have them now, and returns those who have the
+// newest. A copy that was on offer before may lack numbers that this box has used since.
+func (n *Node) renewOffers(ctx context.Context) (newest []ident.BoxID) {
+	all, _ := n.CircleStatus(ctx) // then there is nobody
+	var most uint64
+	for _, st := range all {
+		i := slices.IndexFunc(st.Shards, func(s ShardStatus) bool { return s.Shard == ident.CircleShard })
+		if i < 0 || st.Box == n.cfg.Box {
+			continue
+		}
+		var r stateReply
+		try, end := context.WithTimeout(ctx, callFor)
+		err := n.call(try, st.Box, serviceState, stateCall{Shard: ident.CircleShard, AtLeast: st.Shards[i].Applied}, &r)
+		end()
+		switch {
+		case err != nil || !r.Have:
+		case r.Index > most:
+			most, newest = r.Index, []ident.BoxID{st.Box}
+		case r.Index == most:
+			newest = append(newest, st.Box)
+		}
+	}
+	return newest
 }

@@ -48,7 +48,7 @@ func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Ha
 		}
 		return tell
 	}
-	if fileThere(n.numberlessPath()) || n.replica(ident.CircleShard) == nil {
+	if fileThere(n.numberlessPath()) || n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
 		return ErrNoCircle // nor is it known which spaces the box should have
 	}
 	n.care.uploads.each(false, of(rootUploads))

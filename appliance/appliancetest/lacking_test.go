@@ -17,6 +17,7 @@ import (
 func losesAndHeals(w *appliancetest.World, b *appliancetest.Box, names ...string) {
 	t, path, body := w.T, "/"+time.Now().Format("150405"), random(byte(len(names)), 100<<10)
 	b.Write(b.Keeper, path, body)
+	w.AwaitComplete(len(w.Boxes()), time.Minute)
 	id, shards := b.ID(), len(b.Shards())
 	b.Stop()
 	for _, name := range names {
@@ -31,8 +32,16 @@ func losesAndHeals(w *appliancetest.World, b *appliancetest.Box, names ...string
 	if a := b.About(); a.Stuck.Code != stuck.Records || a.ClaimCode != "" || a.ID != id {
 		t.Errorf("without %q: %+v", names, a)
 	}
+	away := w.Boxes()[2:] // one friend is enough to let people in
+	for _, o := range away {
+		o.Spot.Cut(true)
+	}
 	b.Spot.Cut(false)
 	w.Until("it has its records", 3*time.Minute, func() bool { return b.About().Claimed })
+	b.Shows(b.Keeper, path, body, time.Minute)
+	for _, o := range away {
+		o.Spot.Cut(false)
+	}
 	w.AwaitComplete(len(w.Boxes()), 5*time.Minute)
 	b.Holds(b.Keeper, path, body)
 	if got := len(logged("replica begins anew")) + len(logged("state fetched again")); got < shards {
@@ -43,7 +52,7 @@ func losesAndHeals(w *appliancetest.World, b *appliancetest.Box, names ...string
 func TestOneOfThreeLosesAllItsStates(t *testing.T) {
 	inCircle(t, func(t *testing.T, c houses) {
 		losesAndHeals(c.World, c.mill, statedir.Shards)
-		losesAndHeals(c.World, c.hill, statedir.Shards, statedir.Log, statedir.Plate, statedir.Key)
+		losesAndHeals(c.World, c.mill, statedir.Shards, statedir.Log, statedir.Plate, statedir.Key)
 	})
 }
 
