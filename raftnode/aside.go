@@ -153,7 +153,7 @@ func (n *Node) putAside(rep *replica) error {
 	if err := errors.Join(n.useNumber(rep.shard, rep.id), rep.state.Close()); err != nil {
 		return err
 	}
-	if err := errors.Join(onefile.Rename(rep.path, path), onefile.Remove(rep.lostPath())); err != nil {
+	if err := errors.Join(onefile.Remove(rep.secondPath()), onefile.Rename(rep.path, path), onefile.Remove(rep.lostPath())); err != nil {
 		return err
 	}
 	n.log.Info("old era put aside", "shard", rep.shard, "replica", rep.id)

@@ -214,7 +214,9 @@ func TestADamagedStateGivesWay(t *testing.T) {
 				if err := c.GiveWay(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
-				if aside := a.Node.Damaged(); len(aside) != 1 || aside[0].Space != space {
+				if aside := a.Node.Damaged(); when == "before" && len(aside) > 0 {
+					t.Errorf("kept aside: %+v, although the state was restored", aside)
+				} else if when != "before" && (len(aside) != 1 || aside[0].Space != space) {
 					t.Errorf("kept aside: %+v, want the state of the space", aside)
 				}
 				together(t, ctx, c, space)

@@ -7,12 +7,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/raftnodetest"
 )
@@ -81,31 +79,24 @@ func TestAScrubOfABoxThatIsAlone(t *testing.T) {
 	})
 }
 
-// A state file that rots while it is used is fetched again, at the next scrub; while
-// no other house is in reach it is used as far as it goes.
+// A scrub finds a state file that has rotted, and a second copy, and either is made good without another house.
 func TestAScrubFindsARottenState(t *testing.T) {
 	burning(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b := c.Box("b")
 		time.Sleep(10 * time.Second) // it is flushed
 		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
-		time.Sleep(10 * time.Second)
-		flip(t, filepath.Join(b.Dir(), "shards", space.String()+"-*.db"))
-		round, err := b.Node.Scrub(ctx, nil)
-		if err != nil || round.BadLists != 1 || round.Lists != 2 {
-			t.Fatalf("alone: %+v, %v", round, err)
-		}
-		if sh := shardAt(t, ctx, b, space); sh.Failed != "" || !strings.Contains(sh.Trouble, raftnode.ErrStateRotten.Error()) {
-			t.Errorf("alone: stopped %q, trouble %q", sh.Failed, sh.Trouble)
+		for i, file := range []string{"-*.db.second", "-*.db"} {
+			time.Sleep(time.Minute)
+			flip(t, filepath.Join(b.Dir(), "shards", space.String()+file))
+			if round, err := b.Node.Scrub(ctx, nil); err != nil || round.BadLists != 1 || round.Lists != 2 {
+				t.Fatalf("%s: %+v, %v", file, round, err)
+			}
+			until(t, ctx, "the list is made good", func() bool {
+				sh := shardAt(t, ctx, b, space)
+				return sh.Rebuilt == i+1 && sh.Failed == ""
+			})
 		}
 		c.Mesh.Heal()
-		time.Sleep(10 * time.Second)
-		if round, err = b.Node.Scrub(ctx, nil); err != nil || round.BadLists > 1 {
-			t.Fatalf("together: %+v, %v", round, err)
-		}
-		until(t, ctx, "the list is fetched again", func() bool {
-			sh := shardAt(t, ctx, b, space)
-			return sh.Rebuilt == 1 && sh.Failed == ""
-		})
 	})
 }
 

@@ -33,7 +33,7 @@ func (n *Node) Directory(fn func(directory.View) error) error {
 	if rep == nil {
 		return ErrNoCircle
 	}
-	return rep.state.View(func(r kv.Reader) error {
+	return rep.records().View(func(r kv.Reader) error {
 		v := n.machine.View(r)
 		if err := fn(v); err != nil {
 			return err
@@ -52,7 +52,7 @@ const recallEvery = 50 * time.Millisecond
 // no circle recalls nothing.
 func (n *Node) Recall(ctx context.Context) error {
 	rep := n.replica(ident.CircleShard)
-	if rep == nil {
+	if rep == nil || rep.standIn != nil {
 		return nil
 	}
 	last, err := rep.log.LastIndex()
@@ -144,6 +144,9 @@ func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *members) e
 	if err := n.forgetLog(shard); err != nil { // what a replica given up earlier may have left
 		return err
 	}
+	if err := onefile.Remove(n.statePath(shard, id) + statedir.DotSecond); err != nil {
+		return err
+	}
 	rep, err := openReplica(n, shard, id)
 	if err != nil {
 		return err
@@ -162,13 +165,13 @@ func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *members) e
 
 // createAgain is create for a number that was used here: what the replica had is
 // gone, the state at least. With its log it has its votes, and goes on under its
-// number with a state from another house; without, it never votes under it again.
+// number with a state that is restored or fetched; without, it never votes under it again.
 func (n *Node) createAgain(shard ident.ShardID, id ident.ReplicaID) error {
 	rep, err := openReplica(n, shard, id)
 	if err != nil {
 		return err
 	}
-	if !rep.in().waits() {
+	if !rep.in().waits() && appliedIndex(rep.state) == 0 {
 		rep.enter(logless)
 		if err := rep.noteLost(); err != nil {
 			return errors.Join(err, rep.state.Close())
@@ -331,6 +334,9 @@ func (n *Node) followCircle() {
 			n.trouble(ident.CircleShard, err)
 		}
 		return
+	}
+	if n.replica(ident.CircleShard).standIn != nil {
+		clear(placements) // no replica begins or ends by records that were read in part
 	}
 	for shard, p := range placements {
 		n.followPlacement(shard, p, first[shard])

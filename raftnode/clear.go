@@ -44,6 +44,9 @@ func (n *Node) trimStates(ctx context.Context) {
 		}
 		ctx, end := context.WithTimeout(ctx, trimFor)
 		err := rep.state.Trim(ctx)
+		if err == nil && rep.in() == running {
+			err = rep.dropAsides(0)
+		}
 		end()
 		if rep.untrimmable.Store(err != nil); err != nil {
 			rep.trimmed.Store(errors.Is(err, errors.ErrUnsupported))

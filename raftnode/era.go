@@ -239,6 +239,7 @@ func (n *Node) movingSteps(r *replica, id ident.ReplicaID, term uint64) []func()
 func (n *Node) namingSteps(r *replica, id ident.ReplicaID) []func() error {
 	return []func() error{
 		func() error { return onefile.Rename(r.path, n.statePath(r.shard, id)) },
+		func() error { return r.moveSecond(n.statePath(r.shard, id)) },
 		func() error { return onefile.Remove(r.lostPath()) }, // its votes were those of the log that is gone
 	}
 }

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 // Why a replica does not take part, while it is being healed.
 var (
 	// ErrStateDamaged says that the state file of a replica was damaged. It is kept
-	// aside, and the state is fetched from another house.
+	// aside; this box could not restore it, and waits for another house's.
 	ErrStateDamaged = errors.New("the state file is damaged")
 	// ErrLogLost says that the raft log of the box was damaged, and with it what its
 	// replicas promised. They begin anew with what other houses know (anew.go).
@@ -58,7 +59,9 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 	if q.Placement {
 		var r stateReply
 		_ = n.Directory(func(v directory.View) error { // without a circle there is none
-			r.Placement, r.Have = v.Placement(q.Shard)
+			if rep := n.replica(ident.CircleShard); rep != nil && rep.standIn == nil {
+				r.Placement, r.Have = v.Placement(q.Shard)
+			}
 			return nil
 		})
 		n.reply(s, r)
@@ -125,7 +128,7 @@ func setAside(path string, now time.Time) (aside string, err error) {
 
 // reopen begins a replica anew whose state was found to be damaged while it ran; on the loop.
 func (n *Node) reopen(rep *replica) {
-	if n.groupOf(rep) == nil {
+	if n.groupOf(rep) == nil && rep.in() != stateless {
 		return
 	}
 	n.endGroup(rep)
@@ -154,6 +157,8 @@ func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 		n.trouble(rep.shard, err)
 		return
 	}
+	n.overcome(rep.shard, kv.ErrDamaged)
+	n.overcome(rep.shard, kv.ErrClosed)
 	rep.changed()
 	n.followCircle() // what it said of the shard meanwhile was not done
 }
@@ -162,10 +167,14 @@ func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 // votes are whole: it goes on under its number once it has a state again.
 func (n *Node) rebuild(ctx context.Context, rep *replica) {
 	path := rep.path + statedir.DotRebuilt
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil; {
 		index, err := n.fetchState(ctx, rep, path)
 		if err == nil {
 			n.mail.put(func() { n.rebuilt(rep, path, index) })
+			return
+		}
+		if time.Since(began) > restoreRetry && rep.mayRestore() {
+			n.mail.put(func() { n.reopen(rep) })
 			return
 		}
 		n.log.Info("state not to be had now", "shard", rep.shard, "err", err)
@@ -174,6 +183,17 @@ func (n *Node) rebuild(ctx context.Context, rep *replica) {
 		case <-time.After(debtRetry):
 		}
 	}
+}
+
+// restoreRetry is the least time between two tries to restore a state from what this box has.
+const restoreRetry = time.Minute
+
+// mayRestore reports whether another try may end otherwise: there is room again, or the other houses are gone for good.
+func (r *replica) mayRestore() bool {
+	if r.unrestored != nil {
+		return !errors.Is(r.unrestored, directory.ErrNoRoster) && r.n.cfg.Chunks.Lacks(0) == 0
+	}
+	return r.shard != ident.CircleShard && r.n.holdsAlone(r.shard, *cmp.Or(r.standIn, r).members.Load())
 }
 
 // fetchState brings a copy of the state that joins the log here.
@@ -250,12 +270,4 @@ func (n *Node) keepLogged(rep *replica) error {
 		return nil
 	})
 	return errors.Join(err, n.keepReadable(rep.shard, ws))
-}
-
-// emptyState is the state of a replica that waits for one.
-func emptyState(path string, now time.Time) (*kv.Store, error) {
-	if _, err := setAside(path, now); err != nil {
-		return nil, err
-	}
-	return kv.Open(path)
 }

@@ -26,7 +26,7 @@ func flip(t *testing.T, pattern string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i := 8192 + 100; i < len(b); i += 512 {
+		for i := 8192 + 100; i < len(b); i += 5 {
 			b[i] ^= 0x40
 		}
 		if err := os.WriteFile(f, b, 0o600); err != nil {
@@ -74,8 +74,15 @@ func TestADamagedStateIsFetchedFromAnotherHouse(t *testing.T) {
 					shard = ident.CircleShard
 				}
 				b := c.Box("b")
+				time.Sleep(5 * time.Second)
+				if err := b.Log.Compact(shard, 3); err != nil {
+					t.Fatal(err)
+				}
+				for range 80 { // until the log takes a fresh segment, a start brings back what was cut
+					mustPut(t, ctx, b, space, "again", note(0))
+				}
 				b.Stop()
-				flip(t, filepath.Join(b.Dir(), "shards", shard.String()+"-*.db"))
+				flip(t, filepath.Join(b.Dir(), "shards", shard.String()+"-*.db*"))
 				c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
 				if err := b.Start(); err != nil {
 					t.Fatal(err)

@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -15,7 +14,7 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// ErrStateRotten says that a state file has rotted on the disk while no other house
+// ErrStateRotten is what a box of level 1 says of a state file that has rotted on the disk while no other house
 // that has it is in reach: it is used as far as it goes, and fetched again when one is.
 var ErrStateRotten = errors.New("the state file has rotted, and no other house has it now")
 
@@ -160,23 +159,19 @@ func (n *Node) checkLists(ctx context.Context) (read, bad int) {
 	return read, bad
 }
 
-// check verifies the state file. A bad one is fetched again from another house,
-// which must be there: else this one may be the best that there is.
+// check verifies the state file and its second copy. The replica of a bad one is opened anew (openState).
+// Where both are good, what was set aside is not needed any more.
 func (r *replica) check(ctx context.Context) error {
 	err := r.state.Check(ctx)
-	switch {
-	case err == nil:
-		r.n.overcome(r.shard, ErrStateRotten)
-		return nil
-	case !errors.Is(err, kv.ErrDamaged):
+	if err == nil {
+		err = r.checkSecond(ctx)
+	}
+	if err == nil {
+		err = r.dropAsides(0)
+	}
+	if err != nil {
 		r.n.log.Warn("check state", "shard", r.shard, "err", err)
-		return err
 	}
-	if !r.n.anyHeard(r.n.keepersOf(r.shard)) {
-		r.n.trouble(r.shard, fmt.Errorf("%w: %w", ErrStateRotten, err))
-		return err
-	}
-	r.fail(err)
 	return err
 }
 

@@ -215,6 +215,9 @@ func (n *Node) openAll() error {
 		return fmt.Errorf("open node: %w", err)
 	}
 	files, err := os.ReadDir(dir)
+	if err == nil {
+		err = n.openMissingCircle()
+	}
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
@@ -227,6 +230,9 @@ func (n *Node) openAll() error {
 				return err
 			}
 		}
+	}
+	if err := errors.Join(n.openMissingSpaces(), n.dropOldSeconds()); err != nil {
+		return fmt.Errorf("open node: %w", err)
 	}
 	if err := n.openBranches(); err != nil {
 		return err
@@ -280,6 +286,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.keepTallies)
 	n.spawn(n.bringBranches)
 	n.spawn(n.keepTidy)
+	n.spawn(n.keepSeconds)
 	n.spawn(n.watchEnded)
 	n.takeCare()
 	return n.loop(ctx)
@@ -434,6 +441,7 @@ func (n *Node) startGroup(rep *replica) error {
 	}
 	n.groups[rep.shard] = g
 	rep.enter(running)
+	n.heedLoss(rep)
 	if voters := g.mem.voters(); len(voters) == 1 && voters[0] == g.id {
 		if err := g.rn.Campaign(); err != nil { // nobody else could win
 			return fmt.Errorf("start raft of shard %s: %w", rep.shard, err)

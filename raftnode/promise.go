@@ -81,7 +81,7 @@ func (s *Space) forJournal(fresh []*pending) []catalog.Write {
 // refusedHere tells of each write whether the state that readers see here would refuse it.
 func (s *Space) refusedHere(ps []*pending) []bool {
 	refused := make([]bool, len(ps))
-	rep := s.here()
+	rep := s.serving()
 	if rep == nil {
 		return refused
 	}

@@ -12,6 +12,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/kv"
 	"redhen/raftnode/transport"
 )
 
@@ -180,7 +181,7 @@ func (s *Space) Stats(ctx context.Context) (catalog.Stats, error) {
 }
 
 // ask answers from this box's replica, else from the first other one that can. A
-// replica that is about to begin, or moves, is waited for a little.
+// replica that is about to begin, moves or is restored, is waited for a little.
 func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
 	if s.hopeless(ctx) {
 		return readReply{}, ErrApart
@@ -190,7 +191,7 @@ func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
 	defer end()
 	for {
 		r, err := s.askOnce(ctx, q)
-		if !errors.Is(err, ErrApart) && !errors.Is(err, ErrNoSpace) {
+		if !errors.Is(err, ErrApart) && !errors.Is(err, ErrNoSpace) && !errors.Is(err, kv.ErrDamaged) && !errors.Is(err, kv.ErrClosed) {
 			return r, err
 		}
 		select {
@@ -205,6 +206,9 @@ func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
 // leader is found: an answer from what there is, with the last writes of this box on
 // top, is better than none.
 func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply, error) {
+	if rep := s.makeshift(); rep != nil && !errors.Is(err, errBehind) {
+		return s.answerHere(rep, q)
+	}
 	if !errors.Is(err, errBehind) || ctx.Err() != nil {
 		return readReply{}, err
 	}
@@ -213,7 +217,7 @@ func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply,
 }
 
 func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
-	if rep := s.here(); rep != nil {
+	if rep := s.serving(); rep != nil {
 		return s.answerHere(rep, q)
 	}
 	holders := s.n.holders(s.id)

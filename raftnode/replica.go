@@ -45,6 +45,16 @@ type replica struct {
 	life      context.Context // ends when the replica is given up or begun anew, and with the Node
 	end       context.CancelFunc
 
+	// Set by openState.
+	standIn    *replica // answers people here while the state is damaged; nil: nothing does
+	unrestored error    // why what this box has of the state could not be used
+
+	seconded atomic.Pointer[seconded]
+	salvaged struct { // what readableTail returns
+		sync.Once
+		writes []catalog.Write
+	}
+
 	trimmed     atomic.Bool // nothing was removed for good since the state gave its room back
 	untrimmable atomic.Bool // it could not
 
@@ -106,10 +116,11 @@ func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, er
 	}
 	r.debt = newDebt(r)
 	r.life, r.end = context.WithCancel(n.life)
+	r.log = n.cfg.Log.Shard(shard)
 	if err := r.openState(); err != nil {
 		return nil, fmt.Errorf("shard %s: %w", shard, err)
 	}
-	r.log = n.cfg.Log.Shard(shard)
+	r.state.OnDamage(r.fail)
 	if err := r.loadMembers(); err != nil {
 		return nil, err
 	}
@@ -128,17 +139,6 @@ func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, er
 
 func (n *Node) statePath(shard ident.ShardID, id ident.ReplicaID) string {
 	return filepath.Join(n.cfg.Dir, statedir.Shards, stateName(shard, id))
-}
-
-// openState opens the state file; a damaged one is kept aside.
-func (r *replica) openState() (err error) {
-	r.state, err = kv.Open(r.path)
-	if errors.Is(err, kv.ErrDamaged) {
-		r.enter(stateless)
-		r.n.log.Error("state file damaged", "shard", r.shard, "err", err)
-		r.state, err = emptyState(r.path, r.n.now())
-	}
-	return err
 }
 
 func (r *replica) loadMembers() error {
@@ -473,6 +473,9 @@ func (r *replica) flushNow() {
 		r.unflushed = false
 		r.n.trouble(r.shard, nil)
 	}
+	if r.shard == ident.CircleShard && r.secondDue() {
+		r.keepSecond()
+	}
 	r.cutLog()
 }
 
@@ -483,14 +486,15 @@ func appliedIndex(s *kv.Store) uint64 {
 
 // cutLog lets entries go that the durable state has, all but a tail for boxes
 // that lag. Invariant: the log is never cut above the durable applied index, nor
-// above a snapshot that is on its way to somebody.
+// above the second copy, nor above a snapshot that is on its way to somebody.
 func (r *replica) cutLog() {
 	first, err := r.log.FirstIndex()
 	durable := r.state.Durable()
-	if err != nil || durable < first+r.n.cfg.CutEntries+r.n.cfg.KeepEntries {
+	if err != nil || r.in() != running || durable < first+r.n.cfg.CutEntries+r.n.cfg.KeepEntries {
 		return
 	}
 	to := durable - r.n.cfg.KeepEntries
+	to = min(to, r.secondNeeds())
 	r.mu.Lock()
 	if r.snapshot != nil {
 		to = min(to, r.snapshot.meta.GetIndex())

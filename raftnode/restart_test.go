@@ -39,7 +39,7 @@ func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		// What a power cut leaves after a damaged state was set aside and before another came.
-		if err := os.Remove(path); err != nil {
+		if err := removeState(path); err != nil {
 			t.Fatal(err)
 		}
 		s, err := kv.Open(path)
@@ -70,10 +70,10 @@ func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 	for name, lose := range map[string]func(n *lone) error{
 		"both, by hand": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), os.Remove(n.statePath(7, 1)))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), removeState(n.statePath(7, 1)))
 		},
 		"state, then log": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), os.WriteFile(n.statePath(7, 1), []byte("not a state"), 0o600))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), removeState(n.statePath(7, 1)), os.WriteFile(n.statePath(7, 1), []byte("not a state"), 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestALostStateDoesNotCostTheVotes(t *testing.T) {
 		if err := n.end(); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Remove(n.statePath(7, 1)); err != nil {
+		if err := removeState(n.statePath(7, 1)); err != nil {
 			t.Fatal(err)
 		}
 		n.start()

@@ -110,6 +110,9 @@ func (s *Space) above(rep *replica) []catalog.Write {
 	if !rep.apart() {
 		tail = rep.stillShown
 	}
+	if rep.in() == logless {
+		tail = rep.readableTail
+	}
 	if tail := tail(); len(tail) > 0 {
 		return append(tail, ws...)
 	}
@@ -337,7 +340,7 @@ func (n *Node) resumeJournals() {
 // apartAfter, as far as this box can know.
 func (s *Space) apart() bool {
 	rep := s.n.replica(s.id)
-	return rep != nil && rep.apart()
+	return rep != nil && (rep.apart() || s.stranded() != nil)
 }
 
 // Apart reports whether no majority of the circle's houses has been in reach for

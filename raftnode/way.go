@@ -127,7 +127,7 @@ func (n *Node) asideSteps(f stateFile) []func() error {
 		func() error { return n.finishState(r) },
 		func() error { return n.forgetLog(f.shard) },
 		func() error {
-			for _, p := range []string{n.numberPath(f.shard), n.eraPath(f.shard), r.lostPath(), r.resetPath()} {
+			for _, p := range []string{n.numberPath(f.shard), n.eraPath(f.shard), r.lostPath(), r.resetPath(), r.secondPath()} {
 				if err := onefile.Drop(p); err != nil {
 					return err
 				}

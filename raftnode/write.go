@@ -123,7 +123,7 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 // tentative is the outcome as this house alone can know it: what the write does
 // to the state here.
 func (s *Space) tentative(p *pending, out catalog.Outcome) catalog.Outcome {
-	rep := s.here()
+	rep := s.serving()
 	if rep == nil {
 		return out
 	}
@@ -142,7 +142,7 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pe
 	if op.Kind.Needs() > level {
 		return nil, ErrOldBox
 	}
-	if rep := s.here(); rep != nil {
+	if rep := s.serving(); rep != nil {
 		now = rep.clock().Time
 	}
 	s.mu.Lock()

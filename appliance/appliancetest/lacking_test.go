@@ -44,7 +44,7 @@ func losesAndHeals(w *appliancetest.World, b *appliancetest.Box, names ...string
 	}
 	w.AwaitComplete(len(w.Boxes()), 5*time.Minute)
 	b.Holds(b.Keeper, path, body)
-	if got := len(logged("replica begins anew")) + len(logged("state fetched again")); got < shards {
+	if got := len(logged("replica begins anew")) + len(logged("state fetched again")) + len(logged("state restored")); got < shards {
 		t.Errorf("without %q: %d of %d replicas knew that they had voted before", names, got, shards)
 	}
 }

@@ -62,6 +62,8 @@ func Kinds() []Kind {
 		{Name: "counts", Pattern: Shards + "/" + Counts, What: "where the logs of the other boxes were known to end", Note: ForAWhile},
 		{Name: "used", Pattern: shard + DotUsed, What: "the highest replica number that the box gave up", Note: ForAWhile},
 		{Name: "numberless", Pattern: Shards + "/" + Numberless, What: "says that the box has lost its notes of used numbers"},
+		{Name: "second", Pattern: state + DotSecond, What: "the second copy of a state, a little behind it"},
+		{Name: "loss", Pattern: shard + DotLoss, What: "what was lost with a state that was restored in part"},
 		{Name: "lost", Pattern: state + DotLost, What: "says that a replica's votes are lost"},
 		{Name: "reset", Pattern: state + DotReset, What: "the index at which a replica's log is about to begin anew"},
 		{Name: "era", Pattern: shard + DotEra, What: "an era that is about to begin", Note: ForAWhile},

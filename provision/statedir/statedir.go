@@ -76,6 +76,7 @@ const (
 	DotBranch = ".branch"
 
 	// a shard, in Shards
+	DotLoss   = ".loss"
 	DotUsed   = ".used"
 	DotEra    = ".era"
 	DotEnded  = ".ended"
@@ -87,6 +88,7 @@ const (
 	DotOther   = ".other"
 
 	// the name of a state
+	DotSecond   = ".second"
 	DotLost     = ".lost"
 	DotReset    = ".reset"
 	DotRebuilt  = ".rebuilt"

@@ -28,17 +28,20 @@ func (f fileReader) Back(prefix, below []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
 		c := f.bucket.Cursor()
 		k, v := seekBelow(c, bound(prefix, below))
-		for k != nil && bytes.HasPrefix(k, prefix) && yield(k, open(k, v)) {
-			k, v = previous(c)
+		for ; k != nil; k, v = previous(c) {
+			if value := open(k, v); !bytes.HasPrefix(k, prefix) || !yield(k, value) {
+				return
+			}
 		}
 	}
 }
 
 func seekBelow(c *bolt.Cursor, end []byte) (k, v []byte) {
 	defer bad()
-	if k, _ = c.Seek(end); k == nil || end == nil {
+	if k, v = c.Seek(end); k == nil || end == nil {
 		return c.Last()
 	}
+	open(k, v) // as in get
 	return c.Prev()
 }
 

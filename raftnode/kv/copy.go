@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ const copyBatch = 8 << 20
 func (s *Store) Copy(path string) (Snapshot, error) {
 	snap, err := s.copy(path)
 	if err != nil {
-		return Snapshot{}, fmt.Errorf("copy state file: %w", err)
+		return Snapshot{}, fmt.Errorf("copy state file: %w", s.noticed(err))
 	}
 	return snap, nil
 }
@@ -35,75 +36,97 @@ func (s *Store) Copy(path string) (Snapshot, error) {
 func (s *Store) copy(path string) (Snapshot, error) {
 	s.life.RLock()
 	defer s.life.RUnlock()
-	tx, err := s.flushed()
+	tx, sum, err := s.flushed(func() {})
 	if err != nil {
 		return Snapshot{}, err
 	}
 	defer tx.Rollback()
-	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+	at, err := copyTo(path, tx, sum)
+	if err != nil {
 		return Snapshot{}, err
 	}
-	var at position
+	size, hash, err := hashFile(path)
+	return Snapshot{at.index, at.term, size, hash}, err
+}
+
+// copyTo writes the records of a transaction, which must have that sum, to a new file.
+func copyTo(path string, tx *bolt.Tx, sum uint64) (at position, err error) {
 	err = guardFaults(func() error {
 		if at, err = readPosition(tx); err != nil {
 			return err
 		}
-		return writeFile(path, fileReader{tx.Bucket(dataBucket)}, at)
+		got, err := writeFile(path, fileReader{tx.Bucket(dataBucket)}, at)
+		if err == nil && got != sum {
+			return errSum
+		}
+		return err
 	})
 	if err != nil {
 		os.Remove(path)
-		return Snapshot{}, err
 	}
-	size, sum, err := hashFile(path)
-	return Snapshot{at.index, at.term, size, sum}, err
+	return at, err
 }
 
-// flushed flushes and opens a transaction on exactly what was flushed.
-func (s *Store) flushed() (tx *bolt.Tx, err error) {
+// flushed flushes and opens a transaction on exactly what was flushed; then runs before the next flush.
+func (s *Store) flushed(then func()) (tx *bolt.Tx, sum uint64, err error) {
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
 	if err := s.flush(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
+	if err := s.probe(); err != nil {
+		return nil, 0, err
+	}
+	then()
 	err = guard(func() error {
 		tx, err = s.db.Begin(false)
 		return err
 	})
-	return tx, err
+	return tx, s.sum, err
 }
 
-// writeFile writes a new file with r's entries. Nothing is synced before all is
-// written: the file does not count until then.
-func writeFile(path string, r Reader, at position) error {
-	options := fileOptions()
-	options.NoSync, options.NoGrowSync = true, true
-	db, err := openBolt(path, options)
+// writeFile writes a new file with r's entries, and returns their sum.
+func writeFile(path string, r Reader, at position) (uint64, error) {
+	w, err := newFileWriter(path)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	defer db.Close()
-	if err := db.Update(writeEmpty); err != nil {
-		return err
-	}
-	w := &fileWriter{db: db}
+	defer w.close()
 	for k, v := range r.Scan(nil, nil) {
 		if err := w.put(k, v); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	if err := w.finish(at); err != nil {
-		return err
-	}
-	return errors.Join(db.Sync(), db.Close())
+	return w.sum, w.finish(at)
 }
 
-// fileWriter fills a new file in ascending order of keys.
+// fileWriter fills a new file, best in ascending order of keys. Nothing is synced
+// before all is written: the file does not count until then.
 type fileWriter struct {
 	db    *bolt.DB
 	tx    *bolt.Tx
 	bytes int
+	sum   uint64
+	last  []byte // the highest key
 }
 
+func newFileWriter(path string) (*fileWriter, error) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	options := fileOptions()
+	options.NoSync, options.NoGrowSync = true, true
+	db, err := openBolt(path, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.Update(writeEmpty); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &fileWriter{db: db}, nil
+}
+
+// put adds a record, unless one has that key.
 func (w *fileWriter) put(k, v []byte) (err error) {
 	if w.tx == nil {
 		if w.tx, err = w.db.Begin(true); err != nil {
@@ -111,12 +134,19 @@ func (w *fileWriter) put(k, v []byte) (err error) {
 		}
 	}
 	b := w.tx.Bucket(dataBucket)
-	b.FillPercent = 0.95 // keys only ever come behind the last
+	b.FillPercent = 0.95 // keys come behind the last
+	if bytes.Compare(k, w.last) > 0 {
+		w.last = append(w.last[:0], k...)
+	} else if b.Get(k) != nil {
+		return nil
+	}
+	stored := seal(k, v)
+	w.sum += share(stored)
 	if w.bytes += len(k) + len(v); w.bytes < copyBatch {
-		return b.Put(k, seal(k, v))
+		return b.Put(k, stored)
 	}
 	w.bytes = 0
-	err = errors.Join(b.Put(k, seal(k, v)), w.tx.Commit())
+	err = errors.Join(b.Put(k, stored), w.tx.Commit())
 	w.tx = nil
 	return err
 }
@@ -127,7 +157,17 @@ func (w *fileWriter) finish(at position) error {
 			return err
 		}
 	}
-	return w.db.Update(func(tx *bolt.Tx) error { return writePosition(tx, at) })
+	if err := w.db.Update(func(tx *bolt.Tx) error { return writePosition(tx, at, w.sum) }); err != nil {
+		return err
+	}
+	return errors.Join(w.db.Sync(), w.db.Close())
+}
+
+func (w *fileWriter) close() {
+	if w.tx != nil {
+		w.tx.Rollback() // Close would wait for it
+	}
+	w.db.Close()
 }
 
 func hashFile(path string) (size int64, sum [32]byte, err error) {
@@ -144,7 +184,7 @@ func hashFile(path string) (size int64, sum [32]byte, err error) {
 }
 
 // Replace verifies the file at path, which must be in the directory of the store,
-// and puts it in the place of the store's own: pending changes are dropped. It
+// and puts it in the place of the store's own: pending changes and the second copy go. It
 // waits for running Views. A file that fails the check changes nothing.
 func (s *Store) Replace(path string) error {
 	s.life.Lock()
@@ -153,6 +193,9 @@ func (s *Store) Replace(path string) error {
 		return ErrClosed
 	}
 	if err := checkFile(path); err != nil {
+		return fmt.Errorf("replace state file: %w", err)
+	}
+	if err := s.dropSecond(); err != nil { // it must not pass for a copy of the new one
 		return fmt.Errorf("replace state file: %w", err)
 	}
 	shut := s.shut() // the old file's last words do not matter, but are told if the rest fails
@@ -175,7 +218,7 @@ func checkFile(path string) error {
 		return err
 	}
 	defer f.Close()
-	if err := verify(f); err != nil {
+	if _, err := verify(f); err != nil {
 		return err
 	}
 	return f.Sync()

@@ -41,9 +41,14 @@ type fileReader struct{ bucket *bolt.Bucket }
 
 type damage struct{ why string }
 
+// nonsense is damage that the disk is not to blame for: every copy has it.
+type nonsense struct{ why string }
+
+var errNonsense = fmt.Errorf("%w", ErrDamaged)
+
 // Damaged ends the View or Apply that it is called in with ErrDamaged. It is for a
 // record that has the right checksum and cannot be read all the same.
-func Damaged(format string, args ...any) { panic(damage{fmt.Sprintf(format, args...)}) }
+func Damaged(format string, args ...any) { panic(nonsense{fmt.Sprintf(format, args...)}) }
 
 func (f fileReader) Get(key []byte) []byte {
 	stored := f.get(key)
@@ -55,7 +60,27 @@ func (f fileReader) Get(key []byte) []byte {
 
 func (f fileReader) get(key []byte) []byte {
 	defer bad()
-	return f.bucket.Get(key)
+	c := f.bucket.Cursor()
+	k, v := c.Seek(key)
+	if bytes.Equal(k, key) {
+		return whole(k, v)
+	}
+	// A key that has rotted hides itself, and others from the search, which then ends beside it.
+	if k != nil {
+		open(k, v)
+	}
+	if k, v = c.Prev(); k != nil {
+		open(k, v)
+	}
+	return nil
+}
+
+// whole returns a stored value, which bbolt withholds where the entry's head calls it a table.
+func whole(key, stored []byte) []byte {
+	if stored == nil {
+		panic(damage{fmt.Sprintf("head of key %x", key)})
+	}
+	return stored
 }
 
 func open(key, stored []byte) []byte {
@@ -74,14 +99,20 @@ func (f fileReader) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 			start = from
 		}
 		k, v := seek(c, start)
-		for k != nil && bytes.HasPrefix(k, prefix) && yield(k, open(k, v)) {
-			k, v = next(c)
+		for ; k != nil; k, v = next(c) {
+			if value := open(k, v); !bytes.HasPrefix(k, prefix) || !yield(k, value) { // also the key that ends it must be true
+				return
+			}
 		}
 	}
 }
 
 func seek(c *bolt.Cursor, key []byte) (k, v []byte) {
 	defer bad()
+	c.Seek(key)
+	if k, v = c.Prev(); k != nil {
+		open(k, v) // as in get
+	}
 	return c.Seek(key)
 }
 
@@ -116,6 +147,8 @@ func guardFaults(fn func() error) (err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
+		case nonsense:
+			err = fmt.Errorf("%w: %s", errNonsense, r.why)
 		case damage:
 			err = fmt.Errorf("%w: %s", ErrDamaged, r.why)
 		case interface {

@@ -1,6 +1,7 @@
 // Package kv is the ordered key-value file under every state machine of a box:
 // one bbolt file per shard with the applied raft index in the same transaction,
-// a pending batch in memory above it, and layers for what may yet change.
+// a pending batch in memory above it, layers for what may yet change, and a
+// second copy beside it.
 //
 // It keeps no history, knows no table, and syncs only when Flush, Copy or Close
 // is called: what was applied and not flushed comes again from the raft log.
@@ -21,8 +22,8 @@ const (
 
 // Errors of this package.
 var (
-	// ErrDamaged says that the file contradicts itself or a checksum. It cannot be
-	// repaired here; a copy comes from another house.
+	// ErrDamaged says that the file contradicts itself or a checksum. What
+	// helps is the second copy, Salvage, or another house.
 	ErrDamaged = errors.New("state file is damaged")
 	// ErrFull says that the disk had no room. Nothing is lost; Flush may be tried again.
 	ErrFull = errors.New("no room on the disk for the state file")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,12 +36,19 @@ const growth = 1 << 20
 // Flush each run one at a time, beside each other and beside any number of Views.
 type Store struct {
 	path string
+	tell func(error) // see OnDamage
 
 	// life is held for reading by whoever uses db, for writing by Replace and Close.
 	life sync.RWMutex
 	db   *bolt.DB // nil once closed
+	file *os.File // db's
+
+	written atomic.Pointer[written]
+	second  second
 
 	flushing sync.Mutex // one Flush at a time; taken before mu
+	sum      uint64     // of the records in the file; under flushing
+	lag      lag        // under flushing
 
 	mu      sync.Mutex // guards what follows
 	pending *changes   // applied, not yet being written
@@ -67,7 +75,7 @@ func (s *Store) open() error {
 	if err := create(s.path); err != nil {
 		return err
 	}
-	file, err := openVerified(s.path)
+	file, sum, err := openVerified(s.path)
 	if err != nil {
 		return err
 	}
@@ -82,6 +90,7 @@ func (s *Store) open() error {
 	err = guard(func() error {
 		return db.View(func(tx *bolt.Tx) (err error) {
 			at, err = readPosition(tx)
+			s.written.Store(&written{uint64(tx.ID()), at.index})
 			return err
 		})
 	})
@@ -90,6 +99,7 @@ func (s *Store) open() error {
 	}
 	db.AllocSize = growth
 	s.db, s.applied, s.durable = db, at, at
+	s.file, s.sum, s.lag = file, sum, newLag(at, sum)
 	return nil
 }
 
@@ -102,30 +112,30 @@ func create(path string) error {
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := writeFile(fresh, Empty{}, position{}); err != nil {
+	if _, err := writeFile(fresh, Empty{}, position{}); err != nil {
 		return err
 	}
 	return onefile.Rename(fresh, path)
 }
 
 // openVerified opens the file, locks it against other processes and verifies it.
-func openVerified(path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_RDWR, 0o600)
+func openVerified(path string) (file *os.File, sum uint64, err error) {
+	file, err = os.OpenFile(path, os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		err = ErrInUse
 	case err == nil:
-		err = verify(file)
+		sum, err = verify(file)
 	}
 	if err != nil {
 		file.Close()
-		return nil, err
+		return nil, 0, err
 	}
-	return file, nil
+	return file, sum, nil
 }
 
 func fileOptions() *bolt.Options {
@@ -164,7 +174,7 @@ func writeEmpty(tx *bolt.Tx) error {
 	if err := meta.Put(formatKey, seal(formatKey, formatValue)); err != nil {
 		return err
 	}
-	return writePosition(tx, position{})
+	return writePosition(tx, position{}, 0)
 }
 
 func readPosition(tx *bolt.Tx) (position, error) {
@@ -186,9 +196,10 @@ func readPosition(tx *bolt.Tx) (position, error) {
 	return position{binary.BigEndian.Uint64(at), binary.BigEndian.Uint64(at[8:])}, nil
 }
 
-func writePosition(tx *bolt.Tx, at position) error {
+func writePosition(tx *bolt.Tx, at position, sum uint64) error {
 	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.index), at.term)
-	return tx.Bucket(metaBucket).Put(appliedKey, seal(appliedKey, b))
+	meta := tx.Bucket(metaBucket)
+	return errors.Join(meta.Put(appliedKey, seal(appliedKey, b)), meta.Put(sumKey, seal(sumKey, binary.BigEndian.AppendUint64(b, sum))))
 }
 
 // Applied returns the index and term of the last entry applied, flushed or not.
@@ -217,6 +228,10 @@ func (s *Store) Pending() int {
 // nothing if it returns an error. The index must be above the last one applied.
 // fn must be a pure function of what it reads and may not call the Store.
 func (s *Store) Apply(index, term uint64, fn func(Writer) error) error {
+	return s.noticed(s.apply(index, term, fn))
+}
+
+func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 	s.life.RLock()
 	defer s.life.RUnlock()
 	s.mu.Lock()
@@ -264,6 +279,9 @@ func (s *Store) read(top *changes, fn func(Reader) error) error {
 // begin opens a transaction of the file and lays the changes over it. It runs
 // under mu, so that the file has the frozen changes or none beyond them.
 func (s *Store) begin(top *changes) (*bolt.Tx, Reader, error) {
+	if err := s.probe(); err != nil {
+		return nil, nil, err
+	}
 	var tx *bolt.Tx
 	var r Reader
 	err := guard(func() (err error) {
@@ -306,10 +324,14 @@ func (s *Store) ViewAt(fn func(r Reader, applied uint64) error) error {
 	tx, r, err := s.begin(s.pending.Copy())
 	s.mu.Unlock()
 	if err != nil {
-		return err
+		return s.noticed(err)
 	}
 	defer tx.Rollback()
-	return guardFaults(func() error { return fn(r, at) })
+	var its error // may be of another file
+	if err := guardFaults(func() error { its = fn(r, at); return nil }); err != nil {
+		return s.noticed(err)
+	}
+	return its
 }
 
 // Flush writes all pending changes and the applied index in one transaction and
@@ -320,7 +342,7 @@ func (s *Store) Flush() error {
 	defer s.life.RUnlock()
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
-	return s.flush()
+	return s.noticed(s.flush())
 }
 
 func (s *Store) flush() error {
@@ -328,9 +350,11 @@ func (s *Store) flush() error {
 	if err != nil || at == (position{}) {
 		return err
 	}
-	err = guard(func() error {
-		return s.db.Update(func(tx *bolt.Tx) error { return writeChanges(tx, s.frozen, at) })
-	})
+	sum := s.sum
+	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.frozen, at, &sum) }); err == nil {
+		s.sum = sum
+		s.lag.add(s.frozen)
+	}
 	if isFull(err) {
 		err = fmt.Errorf("%w: %v", ErrFull, err)
 	}
@@ -373,21 +397,27 @@ func (s *Store) thaw(at position, err error) error {
 	return err
 }
 
-func writeChanges(tx *bolt.Tx, c *changes, at position) (err error) {
+func writeChanges(tx *bolt.Tx, c *changes, at position, sum *uint64) (err error) {
 	data := tx.Bucket(dataBucket)
 	c.Scan(func(k string, v []byte) bool {
 		key := []byte(k)
+		if old := data.Get(key); old != nil {
+			open(key, old)
+			*sum -= share(old)
+		}
 		if v == nil {
 			err = data.Delete(key)
 		} else {
-			err = data.Put(key, seal(key, v))
+			stored := seal(key, v)
+			*sum += share(stored)
+			err = data.Put(key, stored)
 		}
 		return err == nil
 	})
 	if err != nil {
 		return err
 	}
-	return writePosition(tx, at)
+	return writePosition(tx, at, *sum)
 }
 
 func isFull(err error) bool {
@@ -405,10 +435,14 @@ func (s *Store) Close() error {
 	if s.broken == nil {
 		err = s.flush()
 	}
+	if s.broken == nil && s.second.store != nil {
+		_ = s.follow() // else it stays as it is, and the log has the rest
+	}
 	return errors.Join(err, s.shut())
 }
 
 func (s *Store) shut() error {
+	s.second.close()
 	db := s.db
 	s.db = nil
 	return guard(db.Close)

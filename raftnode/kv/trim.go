@@ -12,7 +12,16 @@ import (
 // Trim gives the pages that the file does not use back to the disk: a file of bbolt never
 // gets shorter, but it may have holes. It reads the whole file; Flush waits meanwhile, readers do not.
 // errors.ErrUnsupported says that the file system makes no holes.
+// The second copy is trimmed, too.
 func (s *Store) Trim(ctx context.Context) error {
+	if err := s.trim(ctx); err != nil {
+		return s.noticed(err)
+	}
+	s.trimSecond(ctx)
+	return nil
+}
+
+func (s *Store) trim(ctx context.Context) error {
 	if err := s.Flush(); err != nil {
 		return err
 	}
@@ -47,7 +56,7 @@ func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err 
 		return nil, nil, err
 	}
 	err = guard(func() (err error) {
-		if err = s.db.Update(func(*bolt.Tx) error { return nil }); err == nil {
+		if err = s.update(func(*bolt.Tx) error { return nil }); err == nil {
 			tx, err = s.db.Begin(true)
 		}
 		return err
@@ -61,12 +70,13 @@ func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err 
 
 // punchUnused makes holes of the pages that a walk through the whole file does not come to.
 func punchUnused(ctx context.Context, file *os.File) error {
-	root, end, err := newestMeta(file)
+	m, err := newestMeta(file)
 	if err != nil {
 		return err
 	}
+	end := m.end
 	v := &verifier{stop: ctx.Err, file: file, end: end, seen: map[uint64]struct{}{}}
-	if err := v.page(root, bounds{}, 0, v.bucket); err != nil {
+	if err := v.tree(m.root); err != nil {
 		return err
 	}
 	from := uint64(2) // behind the meta pages

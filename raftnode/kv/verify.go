@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"syscall"
 )
 
 // pageSize is fixed, so that a file may move between boxes with other page sizes.
@@ -37,31 +38,51 @@ type verifier struct {
 	end  uint64 // pages from here on are not in use
 	seen map[uint64]struct{}
 	stop func() error // ends the walk with its error; nil: nothing does
+
+	sum   uint64 // of the records so far
+	notes notes
 }
 
 // verify reads the whole file and checks its tree, the order of its keys and the
 // checksum of every value. It returns ErrDamaged or the error of a failed read.
-func verify(file io.ReaderAt) error {
-	root, end, err := newestMeta(file)
+func verify(file io.ReaderAt) (sum uint64, err error) {
+	m, err := newestMeta(file)
 	if err != nil {
+		return 0, err
+	}
+	v := &verifier{file: file, end: m.end, seen: map[uint64]struct{}{}}
+	err = v.tree(m.root)
+	return v.sum, err
+}
+
+// tree checks both tables, and that the records are those that were written.
+func (v *verifier) tree(root uint64) error {
+	if err := v.page(root, bounds{}, 0, v.bucket); err != nil {
 		return err
 	}
-	v := &verifier{file: file, end: end, seen: map[uint64]struct{}{}}
-	return v.page(root, bounds{}, 0, v.bucket)
+	if want, ok := v.notes.sum(); ok && want != v.sum {
+		return errSum
+	}
+	return nil
 }
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
-// newestMeta returns root page and end of the newest valid meta page, as bbolt would choose.
-func newestMeta(file io.ReaderAt) (root, end uint64, err error) {
+// metaPage tells the root page and the first page not in use, as of a transaction.
+type metaPage struct {
+	root, end, tx uint64
+	before        uint64 // the root of the other meta page
+}
+
+// newestMeta returns the newest valid meta page, as bbolt would choose.
+func newestMeta(file io.ReaderAt) (newest metaPage, err error) {
 	found := false
-	var newest uint64
 	for i := range int64(2) {
 		b := make([]byte, headSize+64)
 		if err := readAt(file, b, i*pageSize); err != nil && !errors.Is(err, ErrDamaged) {
-			return 0, 0, err
+			return newest, err
 		}
 		m := b[headSize:]
 		h := fnv.New64a()
@@ -70,20 +91,25 @@ func newestMeta(file io.ReaderAt) (root, end uint64, err error) {
 		if le.Uint32(m) != metaMagic || le.Uint32(m[4:]) != metaVersion || le.Uint32(m[8:]) != pageSize || le.Uint64(m[56:]) != h.Sum64() {
 			continue
 		}
-		if tx := le.Uint64(m[48:]); !found || tx > newest {
-			found, newest, root, end = true, tx, le.Uint64(m[16:]), le.Uint64(m[40:])
+		if tx := le.Uint64(m[48:]); !found || tx > newest.tx {
+			found, newest = true, metaPage{le.Uint64(m[16:]), le.Uint64(m[40:]), tx, newest.root}
+		} else {
+			newest.before = le.Uint64(m[16:])
 		}
 	}
 	if !found {
-		return 0, 0, damaged("no valid meta page")
+		return newest, damaged("no valid meta page")
 	}
-	return root, end, nil
+	return newest, nil
 }
 
 func readAt(file io.ReaderAt, b []byte, off int64) error {
 	_, err := file.ReadAt(b, off)
-	if errors.Is(err, io.EOF) {
+	switch {
+	case errors.Is(err, io.EOF):
 		return damaged("ends at byte %d", off)
+	case errors.Is(err, syscall.EIO):
+		return damaged("byte %d: %v", off, err)
 	}
 	return err
 }
@@ -144,7 +170,8 @@ func (v *verifier) load(id uint64) ([]byte, error) {
 // elements checks the entries of a page, which begins at b and ends with it.
 func (v *verifier) elements(id uint64, b []byte, within bounds, depth int, leaf leafFunc) error {
 	flags, count := binary.LittleEndian.Uint16(b[8:]), int(binary.LittleEndian.Uint16(b[10:]))
-	if headSize+count*elemSize > len(b) || flags != branchPage && flags != leafPage || flags == branchPage && count == 0 {
+	if headSize+count*elemSize > len(b) || flags != branchPage && flags != leafPage || flags == branchPage && count == 0 ||
+		count != countByPlace(b, flags == leafPage) {
 		return damaged("head of page %d", id)
 	}
 	elems := make([]element, count)
@@ -173,6 +200,17 @@ func (v *verifier) elements(id uint64, b []byte, within bounds, depth int, leaf 
 	return nil
 }
 
+// countByPlace returns how many heads of entries have room in front of the first key, which follows the last of them.
+func countByPlace(b []byte, leaf bool) int {
+	if len(b) < headSize+elemSize {
+		return 0
+	}
+	if leaf {
+		b = b[4:]
+	}
+	return int(binary.LittleEndian.Uint32(b[headSize:]) / elemSize)
+}
+
 // element is one entry of a page: of a branch with a page, of a leaf with a value.
 type element struct {
 	key, value []byte
@@ -186,7 +224,7 @@ func elementAt(b []byte, i int, leaf bool) (e element, ok bool) {
 	at := headSize + i*elemSize
 	h := b[at : at+elemSize]
 	if leaf {
-		e.bucket = le.Uint32(h) == bucketFlag
+		e.bucket = le.Uint32(h)&bucketFlag != 0
 		e.key, e.value, ok = cut(b, at, le.Uint32(h[4:]), le.Uint32(h[8:]), le.Uint32(h[12:]))
 		return e, ok
 	}
@@ -211,13 +249,30 @@ func (v *verifier) bucket(isBucket bool, key, value []byte) error {
 	if !isBucket || len(value) < bucketSize {
 		return damaged("table %q", key)
 	}
+	entry := v.record
+	if bytes.Equal(key, metaBucket) {
+		entry = v.note
+	} else if !bytes.Equal(key, dataBucket) {
+		return damaged("table %q", key)
+	}
 	if root := binary.LittleEndian.Uint64(value); root != 0 {
-		return v.page(root, bounds{}, 0, v.entry)
+		return v.page(root, bounds{}, 0, entry)
 	}
 	if len(value) < bucketSize+headSize {
 		return damaged("table %q", key)
 	}
-	return v.elements(0, value[bucketSize:], bounds{}, maxDepth, v.entry)
+	return v.elements(0, value[bucketSize:], bounds{}, maxDepth, entry)
+}
+
+func (v *verifier) record(isBucket bool, key, value []byte) error {
+	v.sum += share(value)
+	return v.entry(isBucket, key, value)
+}
+
+func (v *verifier) note(isBucket bool, key, value []byte) error {
+	plain, _ := unseal(key, value)
+	v.notes.take(key, plain)
+	return v.entry(isBucket, key, value)
 }
 
 func (v *verifier) entry(isBucket bool, key, value []byte) error {

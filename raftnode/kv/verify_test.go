@@ -184,7 +184,7 @@ func FuzzVerify(f *testing.F) {
 			h.Write(m[:56])
 			binary.LittleEndian.PutUint64(m[56:], h.Sum64())
 		}
-		if err := verify(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrDamaged) {
+		if _, err := verify(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrDamaged) {
 			t.Error(err)
 		}
 	})

@@ -1,0 +1,117 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"math"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
+	"redhen/raftnode/kv"
+)
+
+// Every state has a second copy beside it (kv.Store.KeepSecond), which with the log behind it is as good as the state.
+
+const (
+	secondLook  = time.Second
+	secondEvery = 30 * time.Second // a space's second copy is written so often at most, unless the log waits for it
+	secondRetry = 10 * time.Minute // after one could not be written
+	smallSecond = 1 << 20          // one of so many bytes may take the room that is held back from files
+)
+
+func (r *replica) secondPath() string { return r.path + statedir.DotSecond }
+
+// keepSeconds keeps the second copies up to date, one at a time.
+func (n *Node) keepSeconds(ctx context.Context) {
+	for ctx.Err() == nil {
+		for _, rep := range n.held() {
+			if rep.secondDue() && ctx.Err() == nil {
+				rep.keepSecond()
+				rep.work.put(rep.cutLog)
+			}
+		}
+		pause(ctx, secondLook)
+	}
+}
+
+// seconded is the last try to write a second copy.
+type seconded struct {
+	at     time.Time
+	failed bool
+}
+
+// secondDue reports whether it is time. That of the circle's records follows every flush: the log may not
+// say that its last entry is committed, and with friends away nobody else would.
+func (r *replica) secondDue() bool {
+	durable, second, last := r.state.Durable(), r.state.Second(), r.seconded.Load()
+	switch {
+	case r.in() != running || durable == second:
+		return false
+	case last == nil:
+		return true
+	case last.failed:
+		return time.Since(last.at) >= secondRetry
+	}
+	return second == 0 || r.shard == ident.CircleShard || durable >= second+r.n.cfg.CutEntries || time.Since(last.at) >= secondEvery
+}
+
+func (r *replica) keepSecond() {
+	err := r.state.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.n.cfg.Chunks.Lacks(bytes) == 0 })
+	if err != nil && !errors.Is(err, kv.ErrClosed) {
+		r.n.log.Warn("no second copy", "shard", r.shard, "err", err)
+	}
+	r.seconded.Store(&seconded{time.Now(), err != nil})
+}
+
+// secondNeeds returns the index behind which the second copy needs the log. One that cannot be made needs nothing.
+func (r *replica) secondNeeds() uint64 {
+	if last := r.seconded.Load(); last != nil && last.failed {
+		return math.MaxUint64
+	}
+	return r.state.Second()
+}
+
+// checkSecond verifies the second copy, and writes a damaged one anew.
+func (r *replica) checkSecond(ctx context.Context) error {
+	err := r.state.CheckSecond(ctx)
+	if errors.Is(err, kv.ErrDamaged) {
+		r.n.log.Error("second copy damaged", "shard", r.shard, "err", err)
+		r.keepSecond()
+		r.n.mended(r.shard, mends{states: 1})
+	}
+	return err
+}
+
+// moveSecond has the second copy follow its state to another name.
+func (r *replica) moveSecond(state string) error {
+	if err := onefile.Rename(r.secondPath(), state+statedir.DotSecond); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// secondFiles lists the replicas of which a second copy is there.
+func (n *Node) secondFiles() (list []stateFile) {
+	paths, _ := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotSecond)) // the pattern is right
+	for _, path := range paths {
+		if shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), statedir.DotSecond)); ok {
+			list = append(list, stateFile{shard, id})
+		}
+	}
+	return list
+}
+
+// dropOldSeconds removes the copies of replicas that another has followed.
+func (n *Node) dropOldSeconds() (err error) {
+	for _, f := range n.secondFiles() {
+		if rep := n.replicas[f.shard]; rep != nil && rep.id != f.id {
+			err = errors.Join(err, onefile.Remove(n.statePath(f.shard, f.id)+statedir.DotSecond))
+		}
+	}
+	return err
+}
