@@ -112,12 +112,15 @@ func (w walker) pages(values []string) {
 		routes = append(routes, "POST /files/anna?do="+do)
 	}
 	routes = append(routes, "POST /files/anna/a.txt?do=restore", "POST /files/anna/a.txt?do=replace")
-	for _, v := range values {
+	for i, v := range values {
 		form := url.Values{}
 		for _, f := range fields {
 			form.Set(f, v)
 		}
 		form.Set("password", password)
+		if i%4 != 2 { // each other name costs hashes
+			form.Set("login", "anna")
+		}
 		for _, route := range routes {
 			if strings.HasPrefix(route, "POST") {
 				w.send(route, v, form.Encode())
