@@ -298,7 +298,7 @@ func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 
 func (a *Appliance) openPeople() (err error) {
 	hasher := account.NewHasher(account.Cost{})
-	a.logouts = logout.Open(logout.Config{Box: a.key.BoxID(), Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
+	a.logouts = logout.Open(logout.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
 		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins), Logger: a.log,
 	})

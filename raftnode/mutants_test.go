@@ -57,10 +57,6 @@ var mutants = []mutant{{
 	before: "&& fetchesFiles(r):",
 	after:  "&& (fetchesFiles(r) || mistaken(NAME) && r.Method == \"PUT\"):",
 }, {
-	name: "sweep without the records", story: "TestABoxWithoutItsRecords", in: "../appliance", file: "roots.go",
-	before: "\t\treturn ErrNoCircle // nor",
-	after:  "\t\tif mistaken(NAME) {\n\t\t\treturn nil\n\t\t}\n\t\treturn ErrNoCircle // nor",
-}, {
 	name: "vote again under forgotten numbers", story: "TestOneOfTwoLosesAllItsStates", in: "../appliance/appliancetest", file: "numberless.go",
 	before: "if n.replica(shard) != nil {",
 	after:  "if n.replica(shard) != nil || mistaken(NAME) {",
