@@ -200,15 +200,16 @@ func known(err error) error {
 		return nil
 	}
 	for theirs, ours := range map[error]error{
-		chunk.ErrFull:          space.ErrFull,
-		journal.ErrFull:        space.ErrFull,
-		exchange.ErrFull:       space.ErrFull,
-		raftnode.ErrNeedsHouse: space.ErrNeedsHouse,
-		raftnode.ErrOldBox:     space.ErrOldBox,
-		raftnode.ErrApart:      space.ErrUnreachable,
-		raftnode.ErrNoSpace:    space.ErrUnreachable,
-		raftnode.ErrLate:       context.DeadlineExceeded,
-		chunk.ErrMissing:       space.ErrOwed,
+		chunk.ErrFull:            space.ErrFull,
+		journal.ErrFull:          space.ErrFull,
+		exchange.ErrFull:         space.ErrFull,
+		raftnode.ErrNeedsHouse:   space.ErrNeedsHouse,
+		raftnode.ErrOldBox:       space.ErrOldBox,
+		raftnode.ErrStateDamaged: space.ErrListDamaged,
+		raftnode.ErrApart:        space.ErrUnreachable,
+		raftnode.ErrNoSpace:      space.ErrUnreachable,
+		raftnode.ErrLate:         context.DeadlineExceeded,
+		chunk.ErrMissing:         space.ErrOwed,
 	} {
 		if errors.Is(err, theirs) {
 			return fmt.Errorf("%w: %w", ours, err)

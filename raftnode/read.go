@@ -209,6 +209,9 @@ func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply,
 	if rep := s.makeshift(); rep != nil && !errors.Is(err, errBehind) {
 		return s.answerHere(rep, q)
 	}
+	if rep := s.n.replica(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrApart) && (rep.in().waits() || errors.Is(rep.failure(), kv.ErrDamaged)) {
+		return readReply{}, ErrStateDamaged // no other house is to blame
+	}
 	if !errors.Is(err, errBehind) || ctx.Err() != nil {
 		return readReply{}, err
 	}

@@ -39,6 +39,8 @@ var (
 	ErrOldBox = errors.New("a box must be updated first")
 	// ErrNeedsHouse: the caller insisted on more houses than are in reach.
 	ErrNeedsHouse = errors.New("needs one more house")
+	// ErrListDamaged: the list of the files is damaged here, and no other box answers for it.
+	ErrListDamaged = errors.New("the list is damaged")
 	// ErrUnreachable: no box that holds the space answers.
 	ErrUnreachable = errors.New("no copy in reach")
 	// ErrOwed: the bytes of this version are at no box in reach.
@@ -130,6 +132,7 @@ func troubles() []trouble {
 		{ErrOldBox, http.StatusConflict, "old-box"},
 		{ErrFull, http.StatusInsufficientStorage, "full"},
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
+		{ErrListDamaged, http.StatusServiceUnavailable, "list-damaged"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
 		{ErrOwed, http.StatusServiceUnavailable, "owed"},
 		{ErrNotDirectory, http.StatusConflict, "not-a-folder"},

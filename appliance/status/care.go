@@ -55,6 +55,8 @@ func foundWords(w *words.Words, c Check) string {
 		return w.Say("check.good")
 	case c.Left > 0:
 		return w.Say("check.left", "bad", badWords(w, c), "left", c.Left)
+	case c.BadLists > 0:
+		return w.Say("check.lists", "bad", badWords(w, c))
 	}
 	return w.Say("check.mended", "bad", badWords(w, c))
 }
@@ -79,6 +81,8 @@ func (c Check) Sentence(w *words.Words) string {
 		return w.Say("check.read.good", "read", read)
 	case c.Left > 0:
 		return w.Say("check.read.left", "read", read, "bad", bad, "left", c.Left)
+	case c.BadLists > 0:
+		return w.Say("check.read.lists", "read", read, "bad", bad)
 	}
 	return w.Say("check.read.mended", "read", read, "bad", bad)
 }

@@ -21,8 +21,8 @@ func TestChecksInWords(t *testing.T) {
 		},
 		{
 			scrub.Status{Last: scrub.Round{Began: 1, Ended: ended, Bytes: 3e9, Bad: 2, BadLists: 1}, Round: scrub.Round{Began: 5, Bytes: 30}, Total: 100},
-			"checked yesterday 10:00, 2 pieces and 1 list bad, fetched again from another house; being checked now, 30 % done",
-			"Read everything again that this box keeps, 3.0 GB. 2 pieces and 1 list had gone bad, and came again from another house. Nothing is lost. If this comes back often, replace the card or disk of this box.",
+			"checked yesterday 10:00, 2 pieces and 1 list bad; being checked now, 30 % done",
+			"Read everything again that this box keeps, 3.0 GB. 2 pieces and 1 list had gone bad. The box mends that by itself; the status page says whether anything is lost. If this comes back often, replace the card or disk of this box.",
 		},
 		{
 			scrub.Status{Last: scrub.Round{Began: 1, Ended: ended, Bad: 3, Left: 2}},

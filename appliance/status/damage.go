@@ -53,12 +53,32 @@ func findSalvaged(s *scene) []finding {
 
 // findUnsent tells of damaged notes of what no other house has yet, until somebody gives them up.
 func findUnsent(s *scene) []finding {
-	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "kept as " + sh.Damaged, sh.Damaged != "" })
+	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) {
+		return "kept as " + sh.Damaged, sh.Damaged != "" && !isLoss(sh.Damaged)
+	})
 }
 
 // Unsent says what became of damaged notes, and what is lost once they are given up. It names
 // files of the reader's own spaces alone.
 func Unsent(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.ShardID) bool) string {
+	var losses, journals []raftnode.DamagedJournal
+	for _, d := range aside {
+		if isLoss(d.File) {
+			losses = append(losses, d)
+		} else {
+			journals = append(journals, d)
+		}
+	}
+	switch {
+	case len(losses) == 0:
+		return unsentWords(w, journals, own)
+	case len(journals) == 0:
+		return lossWords(w, losses, own)
+	}
+	return lossWords(w, losses, own) + " " + unsentWords(w, journals, own)
+}
+
+func unsentWords(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.ShardID) bool) string {
 	read := 0
 	for _, d := range aside {
 		read += d.Read
@@ -92,7 +112,7 @@ func findMended(s *scene) (list []finding) {
 func pieces(sh raftnode.ShardStatus) int { return sh.Mended - sh.Rebuilt - sh.Renumbered }
 
 func findMendedLists(s *scene) []finding {
-	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "fetched", sh.Rebuilt > 0 })
+	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "restored", sh.Rebuilt > 0 })
 }
 
 func findMendedLogs(s *scene) []finding {

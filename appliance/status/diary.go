@@ -58,6 +58,9 @@ func (w *Watch) DiaryFor(reader ident.AccountID, in *words.Words, limit int) (li
 			if r, ok := e.RoomMade(); ok && r.Whose != reader {
 				continue
 			}
+			if l, ok := e.Loss(); ok && l.Whose != reader {
+				continue
+			}
 			if n, ok := e.Numbered(); ok && n.Whose != reader {
 				continue
 			}
@@ -121,8 +124,13 @@ func Tell(w *words.Words, e directory.Entry, now time.Time) (Line, bool) {
 		key += ".bad"
 	case e.What == whatChecked && amount(a["left"]) > 0:
 		key += ".left"
+	case e.What == whatChecked && amount(a["lists"]) > 0:
+		key += ".lists"
 	case e.What == whatFellBack && amount(a["pause"]) > 0:
 		key += ".again"
+	}
+	if l, ok := e.Loss(); ok {
+		key += lossKey(l)
 	}
 	if !w.Has(key) {
 		return Line{}, false
@@ -140,6 +148,9 @@ func Tell(w *words.Words, e directory.Entry, now time.Time) (Line, bool) {
 func diaryPairs(w *words.Words, e directory.Entry, now time.Time) (pairs []any) {
 	if r, ok := e.RoomMade(); ok {
 		return []any{"names", w.Names(r.Names, r.More)}
+	}
+	if l, ok := e.Loss(); ok {
+		return []any{"names", w.Names(l.Paths, l.More)}
 	}
 	if n, ok := e.Numbered(); ok {
 		return []any{"names", w.Names(n.Paths, n.More)}

@@ -177,6 +177,7 @@ func faultScenes() map[Code]Facts {
 		CodeStoppedDamaged: edit(func(s *raftnode.ShardStatus) { s.Failed = raftnode.ErrStateDamaged.Error() }),
 		CodeLogDamaged:     edit(func(s *raftnode.ShardStatus) { s.Failed = raftnode.ErrLogLost.Error() }),
 		CodeLogWaits:       waits,
+		CodeListLoss:       edit(func(s *raftnode.ShardStatus) { s.Damaged = "x.loss" }),
 		CodeLogSalvaged:    salvaged,
 		CodeStopped:        edit(func(s *raftnode.ShardStatus) { s.Failed = "entry 9: unexpected end" }),
 		CodeTrouble:        edit(func(s *raftnode.ShardStatus) { s.Trouble = "copy state: input/output error" }),

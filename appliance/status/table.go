@@ -12,6 +12,7 @@ const (
 	CodeStopped        Code = "stopped"
 	CodeLogDamaged     Code = "log-damaged"
 	CodeLogWaits       Code = "log-damaged-alone"
+	CodeListLoss       Code = "list-loss"
 	CodeLogSalvaged    Code = "log-salvaged"
 	CodeDiskFull       Code = "disk-full"
 	CodeHouseAway      Code = "house-away"
@@ -98,12 +99,13 @@ func cares() []row {
 		{code: CodeOldReturn, weight: Care, find: findReturned(true)},
 		{code: CodeOldGift, weight: Care, find: findOutdated(true)},
 		{code: CodeJournalDamaged, weight: Care, find: findUnsent},
+		{code: CodeListLoss, weight: Care, find: findLoss},
 		{code: CodeListRotten, weight: Care, find: findTroubles(isListRotten)},
 		{code: CodeLogWaits, weight: Care, find: findLogLost(true)},
-		{code: CodeLogDamaged, weight: Care, find: findLogLost(false)},
+		{code: CodeLogDamaged, weight: Care, find: onlyBox(findLogLost(false))},
 		{code: CodeLogSalvaged, weight: Care, find: findSalvaged},
 		{code: CodeStoppedNewer, weight: Care, find: findStopped(isNewer)},
-		{code: CodeStoppedDamaged, weight: Care, find: findStopped(isListDamaged)},
+		{code: CodeStoppedDamaged, weight: Care, find: onlyBox(findStopped(isListDamaged))},
 		{code: CodeStopped, weight: Care, find: findStopped(isOtherStop)},
 		{code: CodeSilent, weight: Care, find: findSilent},
 		{code: CodeHouseAway, weight: Care, find: findAway},

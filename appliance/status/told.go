@@ -40,7 +40,7 @@ func (r Report) tells(f Fault, keeper bool) bool {
 			return false
 		}
 		return keeper || f.Code == CodeAlone || f.Code == CodeBytesMissing
-	case CodeGivenUp, CodeParted, CodePicked, CodeDiskFull, CodeDiskReadOnly, CodeJournalDamaged, CodeLogSalvaged, CodeStolen:
+	case CodeGivenUp, CodeParted, CodePicked, CodeDiskFull, CodeDiskReadOnly, CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeStolen:
 		return true
 	}
 	return keeper

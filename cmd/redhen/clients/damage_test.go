@@ -145,17 +145,11 @@ func TestOneByteOfTheListFlips(t *testing.T) {
 	}
 	file := flipWhere(t, filepath.Join(c.boxes[1].Dir, "shards", "*.db"), []byte("a name that is easily found 07.txt"))
 	c.start(1)
-	c.wantFault(1, status.CodeStoppedDamaged, "Finch at Oak Street found damage in its list of the files of Mia, and does not use that list. "+
-		"Nothing that another house has too. It fetches the list from another house as soon as one that has it is in reach; "+
-		"the others carry on meanwhile. Nothing: wait. If this comes back, replace the card or disk of finch.")
+	c.wantFault(1, status.CodeListMended, "The list of the files of Mia had gone bad on the disk of finch, and was made whole again. "+
+		"Nothing is lost. It is mended already. If this comes back often, replace the card or disk of finch.")
 	c.start(0)
 	c.start(2)
-	began := time.Now()
 	c.awaitSafe(1)
-	t.Logf("healed %.1f s after the others were there", time.Since(began).Seconds())
-	c.wantGone(1, status.CodeStoppedDamaged)
-	c.wantFault(1, status.CodeListMended, "The list of the files of Mia had gone bad on the disk of finch, and was fetched again from another house. "+
-		"Nothing is lost. It is mended already. If this comes back often, replace the card or disk of finch.")
 	if aside, err := filepath.Glob(file + ".damaged-*"); err != nil || len(aside) != 1 {
 		t.Errorf("the damaged list is not kept aside: %v, %v", aside, err)
 	}

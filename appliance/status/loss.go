@@ -1,0 +1,58 @@
+package status
+
+import (
+	"strings"
+
+	"redhen/appliance/words"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+	"redhen/raftnode/directory"
+)
+
+// isLoss reports whether what a box keeps aside is the note of a list that was restored in part.
+func isLoss(file string) bool { return strings.HasSuffix(file, statedir.DotLoss) }
+
+// findLoss tells of such lists, until somebody gives the rest up.
+func findLoss(s *scene) []finding {
+	return s.perBox(func(sh raftnode.ShardStatus) (string, bool) { return "noted in " + sh.Damaged, isLoss(sh.Damaged) })
+}
+
+// onlyBox has the faults of a circle's only box told in the words for that: nothing comes from another house.
+func onlyBox(find func(*scene) []finding) func(*scene) []finding {
+	return func(s *scene) []finding {
+		list := find(s)
+		for i := range list {
+			if len(s.Boxes) == 1 && len(s.Boxes[0].Boxes) == 0 {
+				list[i].variant = "only"
+			}
+		}
+		return list
+	}
+}
+
+// lossWords says what is given up with such notes, and names the files of the reader's own spaces.
+func lossWords(w *words.Words, notes []raftnode.DamagedJournal, own func(ident.ShardID) bool) string {
+	var names []string
+	for _, d := range notes {
+		if own(d.Space) {
+			names = append(names, d.Lost...)
+		}
+	}
+	text := w.Say("loss.text")
+	if shown := min(len(names), maxUnsentNames); shown > 0 {
+		text += " " + w.Say("unsent.names", "names", w.Names(names[:shown], len(names)-shown))
+	}
+	return text
+}
+
+// lossKey is what follows the code of such a row in the key of its words.
+func lossKey(l directory.Loss) (key string) {
+	if l.Space == ident.CircleShard {
+		key = ".circle"
+	}
+	if len(l.Paths) == 0 {
+		key += ".unnamed"
+	}
+	return key
+}
