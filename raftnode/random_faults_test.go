@@ -23,7 +23,7 @@ import (
 //	the power goes everywhere at once                           x            x
 //	kill -9; planned stop                                       x            x           x
 //	a box is paused, and goes on with what it believed          x            x           x
-//	a clock on the wall jumps, up to 14 days off, both ways     x            x           x
+//	a clock on the wall jumps: days, to 1970, decades ahead     x            x           x
 //	a full disk that later has room                             x            x           x
 //	a disk that lies: no sync happens, then a power cut         x            x
 //	a lost disk; the box returns with its old keys              x
@@ -197,11 +197,14 @@ func (w *world) pause(b, _ *raftnodetest.Box) {
 	}
 }
 
-// clockJumps keeps any two boxes within 30 days: a write that is so much younger than an
+// clockJumps keeps any two boxes of level 1 within 30 days: there a write that is so much younger than an
 // older version of a file ends it.
 func (w *world) clockJumps(b, _ *raftnodetest.Box) {
 	const days = 86400
 	b.SetClock(w.rng.Int64N(28*days) - 14*days)
+	if w.risen() {
+		b.SetClock(farOff(w.rng))
+	}
 }
 
 func (w *world) fillUp(b, _ *raftnodetest.Box) {

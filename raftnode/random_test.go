@@ -37,14 +37,19 @@ func TestRandomCircles(t *testing.T) {
 
 // eachSeed runs a random story: with one seed alone where the flag of that name gives it.
 func eachSeed(t *testing.T, name string, alone uint64, run func(*testing.T, uint64)) {
-	first, count := *fromFlag, uint64(24)
+	eachSeedOf(t, 24, name, alone, run)
+}
+
+// eachSeedOf is eachSeed with so many seeds, unless flags say otherwise.
+func eachSeedOf(t *testing.T, count uint64, name string, alone uint64, run func(*testing.T, uint64)) {
+	first := *fromFlag
 	switch {
 	case alone > 0:
 		first, count = alone, 1
 	case *seedsFlag > 0:
 		count = *seedsFlag
 	case testing.Short() || raceEnabled:
-		count = 6
+		count = min(count, 6)
 	}
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

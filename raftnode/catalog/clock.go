@@ -44,6 +44,8 @@ func (c Clock) Now(reckoned, date int64) int64 {
 	passed := min(date-c.Date, maxAhead)
 	if reckoned != 0 {
 		passed = min(reckoned-c.Time, max(passed, maxLate))
+	} else if date-c.Date > Keep { // more likely one of the two walls was wrong
+		passed = 0
 	}
 	return c.Time + max(passed, 0)
 }

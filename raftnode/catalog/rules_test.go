@@ -103,7 +103,8 @@ func TestHowABoxReckons(t *testing.T) {
 		"the leader reckons much less":   {1000 + 60*day, 40, maxLate},
 		"a start after a night":          {0, 8 * hour, 8 * hour},
 		"a start in 1970":                {0, -start, 0},
-		"a start with a clock far ahead": {0, 900 * day, day},
+		"a start with a clock far ahead": {0, 900 * day, 0},
+		"a start after a week":           {0, 7 * day, day},
 	} {
 		if got := c.Now(tt.reckoned, start+tt.wall) - c.Time; got != tt.want {
 			t.Errorf("%s: %d ms have passed, want %d", name, got, tt.want)
