@@ -12,6 +12,7 @@ import (
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/directory"
 	"redhen/raftnode/journal"
 )
 
@@ -73,6 +74,7 @@ func (s *Space) takeUpJournal() error {
 	err := s.openJournal()
 	if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
 		s.n.log.Error("journal damaged", "space", s.id, "err", err)
+		s.tellLost()
 		return s.n.putJournalAside(s.id)
 	}
 	if err != nil {
@@ -83,6 +85,18 @@ func (s *Space) takeUpJournal() error {
 		s.pending = append(s.pending, newPending(w, true))
 	}
 	return nil
+}
+
+// tellLost has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
+func (s *Space) tellLost() {
+	left, _ := journal.Salvage(s.n.cfg.FS, s.n.journalPaths(s.id)) // readDamaged says why not
+	names := slices.DeleteFunc(left.Lost, func(name string) bool { return name == "" })
+	_ = s.n.Directory(func(v directory.View) error { // without a circle there is no diary
+		if space, ok := v.Space(s.id); ok && len(names) > 0 {
+			s.n.room.untold.add(tiding{directory.NotSent, space.Owner}, names...)
+		}
+		return nil
+	})
 }
 
 // putJournalAside gives a damaged journal a name that none has, whatever the clock shows.

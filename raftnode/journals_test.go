@@ -106,6 +106,21 @@ func TestADamagedJournalIsReadAndGivenUp(t *testing.T) {
 	})
 }
 
+func TestAJournalOutlivesItsDirectory(t *testing.T) {
+	alone(t, func(t *testing.T, n *lone) {
+		n.following(7, boxNamed(t, "other").BoxID())
+		time.Sleep(apartAfter + time.Second)
+		_, _, err := n.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
+		if err := errors.Join(err, n.end(), os.RemoveAll(n.journalDir())); err != nil {
+			t.Fatal(err)
+		}
+		n.start()
+		if got := n.names(7); len(got) != 1 || len(n.Damaged()) != 0 {
+			t.Errorf("readers see %q; damaged: %v", got, n.Damaged())
+		}
+	})
+}
+
 // What only an old era has goes into the journal once, however soon the others decide it: else a box with much of it
 // would never come to an end.
 func TestAnOldEraIsWrittenOnce(t *testing.T) {

@@ -101,7 +101,27 @@ var mutants = []mutant{{
 	before: "		where = binary",
 	after:  "		if mistaken(NAME) {\n			open = catalog.Digest{}\n		}\n		where = binary",
 }, {
-	name: "the catalog's time by the wall", story: "TestLocksAndTheRemovedOutliveWrongClocks", file: "reckon.go",
+	name: "a start believes any wall", story: "TestRandomClocks", file: "catalog/clock.go",
+	before: "date-c.Date > Keep {",
+	after:  "date-c.Date > Keep && !mistaken(NAME) {",
+}, {
+	name: "a folder takes the unseen along", story: "TestAFolderTakesNothingUnseenAlong", file: "catalog/arrival.go",
+	before: "t.op.Saw != 0 &&",
+	after:  "t.op.Saw != 0 && !mistaken(NAME) &&",
+}, {
+	name: "no promises at level 1", story: "TestAPromiseIsKeptAtLevel1", file: "promise.go",
+	before: "|| !s.binds(p) {",
+	after:  "|| !s.binds(p) || mistaken(NAME) {",
+}, {
+	name: "a journal without seals", story: "TestADamagedJournalIsReadAndGivenUp", file: "journal/file.go",
+	before: "\tif len(ws) > 0 {",
+	after:  "\tif len(ws) > 0 && !mistaken(NAME) {",
+}, {
+	name: "a missing journal was never there", story: "TestAJournalOutlivesItsDirectory", file: "journals.go",
+	before: "ours && err == nil {",
+	after:  "ours && err == nil && (dir == n.journalDir() || !mistaken(NAME)) {",
+}, {
+	name: "the catalog's time by the wall", story: "TestRandomClocks", file: "reckon.go",
 	before: "	w.Now = g.rep.clock().Time\n",
 	after:  "	w.Now = g.rep.clock().Time\n	if mistaken(NAME) {\n		w.Now = w.Time\n	}\n",
 }, {

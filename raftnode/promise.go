@@ -1,10 +1,14 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
 )
 
@@ -41,7 +45,7 @@ func (s *Space) takes(p *pending, out catalog.Outcome) bool {
 	if out.Status.Refused() && s.level() < 2 && s.binds(p) { // the circle may have risen while this box was away
 		ctx, end := context.WithTimeout(s.n.life, attemptFor)
 		defer end()
-		_ = s.n.barrier(ctx, ident.CircleShard) // without an answer it has not
+		_ = s.n.barrier(ctx, ident.CircleShard) // without an answer, see makesGood
 	}
 	level := s.level()
 	s.mu.Lock()
@@ -51,6 +55,85 @@ func (s *Space) takes(p *pending, out catalog.Outcome) bool {
 	}
 	p.status = out.Status
 	return true
+}
+
+// makesGood keeps a promise by the means of level 1, which refuses a Put all the same: it restores the bytes, and
+// puts that result in the place of the refusal. It is false while that is not decided.
+func (s *Space) makesGood(ctx context.Context, p *pending, res *result) bool {
+	if !res.write.Status.Refused() || res.write.Node == catalog.Root || !s.binds(p) {
+		return true
+	}
+	w := catalog.Write{
+		ID: p.write.ID, Author: p.write.Author, Time: p.write.Time, Where: p.write.Where,
+		Op: catalog.Op{Kind: catalog.Restore, Node: res.write.Node},
+	}
+	w.ID.Inc ^= 1 << 62 // an ID that follows from the write's: once, however often that comes back
+	restored, err := s.offer(ctx, w.For(s.level()))
+	if err != nil || restored.again() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*res, p.status = restored, restored.write.Status
+	return true
+}
+
+// tellFate has the diary tell the author when a yes did not come true as it was meant.
+func (s *Space) tellFate(p *pending, out catalog.Outcome) {
+	s.mu.Lock()
+	w := p.at(catalog.Level)
+	s.mu.Unlock()
+	switch op := w.Op; {
+	case !w.Promised || w.Author == "" || s.n.removed(s.id):
+	case out.Status == catalog.Beside:
+		s.n.room.untold.add(tiding{directory.KeptBeside, w.Author}, s.pathOf(out.Dir, out.Name))
+	case out.Status.Refused() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.Binding()):
+		s.n.room.untold.add(tiding{directory.NotDone, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
+	}
+}
+
+// pathOf returns a name with its folders, as far as they are known here.
+func (s *Space) pathOf(dir catalog.NodeID, name string) string {
+	var folders string
+	if rep := s.here(); rep != nil {
+		_ = viewWith(rep, nil, func(v catalog.View) error { // the name alone will do
+			folders, _ = v.Path(dir)
+			return nil
+		})
+	}
+	return strings.TrimLeft(folders+"/"+name, "/")
+}
+
+// movesBefore returns the unsettled moves before a write that may take a directory away. Any of them may bring
+// something out of it, from any depth, and After has no room for all.
+func (s *Space) movesBefore(p *pending) (ids []catalog.WriteID) {
+	w := &p.write
+	if w.Op.Saw == 0 && (w.Level != 0 || w.Op.Kind != catalog.Remove) { // level 1 does not say what it removes
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, q := range s.pending[:max(slices.Index(s.pending, p), 0)] {
+		earlier := q.write.Time <= w.Time // after a start the list may be out of order, and no two must wait for each other
+		if q.write.ID.Inc == w.ID.Inc {
+			earlier = q.write.ID.Seq < w.ID.Seq
+		}
+		if q.write.Op.Kind == catalog.Move && earlier {
+			ids = append(ids, q.write.ID)
+		}
+	}
+	return ids
+}
+
+// saw returns catalog.Op.Saw by what readers see here.
+func (s *Space) saw(rep *replica, op catalog.Op) (saw uint64) {
+	if op.Kind == catalog.Remove || op.Overwrite {
+		_ = s.view(rep, func(v catalog.View) error { // what cannot be read holds nothing up
+			saw = v.Saw(op, s.n.cfg.Box)
+			return nil
+		})
+	}
+	return saw
 }
 
 func (s *Space) binds(p *pending) bool {

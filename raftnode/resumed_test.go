@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"bytes"
+	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ func TestASettledWriteComesBackWhenItsBytesAreGone(t *testing.T) {
 	inSweeper(t, 78, func(w *sweeper) {
 		c := w.c.Box("c")
 		file := filepath.Join(c.Dir(), "journal", w.files.String()+".db")
+		second := filepath.Join(c.Dir(), "shards", w.files.String()+".journal")
 		w.c.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
 		time.Sleep(time.Minute)
 		if _, kept, err := c.Put(w.ctx, w.files, "f0", body(2)); err != nil || kept != 1 {
@@ -24,7 +26,7 @@ func TestASettledWriteComesBackWhenItsBytesAreGone(t *testing.T) {
 		}
 		var before []byte
 		onDisk := func(fn func([]byte)) {
-			if err := c.Disk.Alter(file, fn); err != nil {
+			if err := errors.Join(c.Disk.Alter(file, fn), c.Disk.Alter(second, fn)); err != nil {
 				w.Fatal(err)
 			}
 		}

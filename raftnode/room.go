@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/directory"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/transport"
 )
@@ -129,7 +130,7 @@ func (n *Node) letGo(ctx context.Context, author ident.AccountID, rows []leaving
 		if err != nil || out.Status != catalog.Done {
 			return cmp.Or(err, errNoRoom)
 		}
-		n.room.untold.add(author, names)
+		n.room.untold.add(tiding{directory.RoomMade, author}, names...)
 	}
 	return ctx.Err()
 }

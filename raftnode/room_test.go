@@ -171,7 +171,7 @@ func TestRoomIsMadeOfTheOldestThatHelps(t *testing.T) {
 			w.at(noise(3, unit), "")
 			w.at(noise(1, unit), boxes)
 			w.must(w.a.Node.Directory(func(v directory.View) error {
-				if r, _ := v.Diary(1)[0].RoomMade(); r.Whose != w.a.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
+				if r, _ := v.Diary(1)[0].Named(); r.Whose != w.a.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
 					w.Errorf("the diary: %+v", r)
 				}
 				return nil
@@ -197,7 +197,7 @@ func TestRoomTakesAFolderFileByFile(t *testing.T) {
 			w.whole()
 			w.at(noise(2, unit), boxes)
 			w.must(w.a.Node.Directory(func(v directory.View) error {
-				if r, _ := v.Diary(1)[0].RoomMade(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
+				if r, _ := v.Diary(1)[0].Named(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
 					w.Errorf("the diary: %+v", r)
 				}
 				return nil

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,31 +11,36 @@ import (
 	"redhen/raftnode/directory"
 )
 
-// tellEvery is the longest pause between two rows of the diary about room that was made.
+// tellEvery is the longest pause between two rows of the diary that name files.
 const tellEvery = 5 * time.Minute
 
-// untold is the names of what went to make room, until the diary has them.
+// untold is the names of files to which something happened, until the diary has them.
 type untold struct {
 	news chan struct{}
 
 	mu    sync.Mutex
-	names map[ident.AccountID][]string
+	names map[tiding][]string
 }
 
-func (u *untold) add(whose ident.AccountID, names []string) {
+type tiding struct {
+	fate  directory.Fate
+	whose ident.AccountID
+}
+
+func (u *untold) add(t tiding, names ...string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.names == nil {
-		u.names = map[ident.AccountID][]string{}
+		u.names = map[tiding][]string{}
 	}
-	u.names[whose] = append(u.names[whose], names...)
+	u.names[t] = append(u.names[t], names...)
 	select {
 	case u.news <- struct{}{}:
 	default:
 	}
 }
 
-func (u *untold) take() map[ident.AccountID][]string {
+func (u *untold) take() map[tiding][]string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	names := u.names
@@ -55,8 +61,12 @@ func (n *Node) keepTelling(ctx context.Context) error {
 		if time.Since(last) > time.Minute {
 			began = time.Now()
 		}
-		for whose, names := range n.room.untold.take() {
-			c := directory.Command{Diary: directory.RoomMade{Whose: whose, Names: names}.Entry()}
+		for t, names := range n.room.untold.take() {
+			if t.fate != directory.RoomMade { // a file may have been saved many times
+				slices.Sort(names)
+				names = slices.Compact(names)
+			}
+			c := directory.Command{Diary: directory.Named{Fate: t.fate, Whose: t.whose, Names: names}.Entry()}
 			rand.Read(c.ID[:])
 			for _, err := n.Command(ctx, c); err != nil && ctx.Err() == nil; _, err = n.Command(ctx, c) {
 				n.log.Debug("diary", "err", err)

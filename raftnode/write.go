@@ -143,7 +143,7 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pe
 		return nil, ErrOldBox
 	}
 	if rep := s.serving(); rep != nil {
-		now = rep.clock().Time
+		now, op.Saw = rep.clock().Time, s.saw(rep, op)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -289,8 +289,9 @@ func (s *Space) send(life context.Context, p *pending) {
 		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
-		if err == nil && !res.again() && (s.takes(p, res.write) || s.n.removed(s.id)) {
+		if err == nil && !res.again() && (s.takes(p, res.write) && s.makesGood(life, p, &res) || s.n.removed(s.id)) {
 			s.settled(life, p, res)
+			s.tellFate(p, res.write)
 			return
 		}
 		switch {
@@ -312,7 +313,7 @@ func (s *Space) send(life context.Context, p *pending) {
 
 // waitFor waits until everything that a write builds on is settled.
 func (s *Space) waitFor(life context.Context, p *pending) bool {
-	for _, id := range p.write.After {
+	for _, id := range slices.Concat(p.write.After, s.movesBefore(p)) {
 		s.mu.Lock()
 		i := slices.IndexFunc(s.pending, func(q *pending) bool { return q.write.ID == id })
 		var done chan struct{}

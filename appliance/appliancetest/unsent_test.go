@@ -66,5 +66,7 @@ func TestWhatWasAnsweredIsThereOrNamed(t *testing.T) {
 				t.Errorf("to the owner (%v): %s", own, said)
 			}
 		}
+		mill.Start()
+		w.Until("the owner is told", 2*time.Minute, func() bool { return strings.Contains(diaryFor(t, mill, "ada"), "last.txt") })
 	})
 }

@@ -55,7 +55,7 @@ func (w *Watch) DiaryFor(reader ident.AccountID, in *words.Words, limit int) (li
 	now := w.cfg.Now()
 	err = w.cfg.Node.Directory(func(v directory.View) error {
 		for _, e := range toldOnce(v.Diary(directory.MaxDiary)) {
-			if r, ok := e.RoomMade(); ok && r.Whose != reader {
+			if r, ok := e.Named(); ok && r.Whose != reader {
 				continue
 			}
 			if l, ok := e.Loss(); ok && l.Whose != reader {
@@ -146,7 +146,7 @@ func Tell(w *words.Words, e directory.Entry, now time.Time) (Line, bool) {
 
 // diaryPairs are what the words of a row may name: what it is about, and what is made of that.
 func diaryPairs(w *words.Words, e directory.Entry, now time.Time) (pairs []any) {
-	if r, ok := e.RoomMade(); ok {
+	if r, ok := e.Named(); ok {
 		return []any{"names", w.Names(r.Names, r.More)}
 	}
 	if l, ok := e.Loss(); ok {

@@ -16,7 +16,7 @@ func (b BoxFacts) holdsRoomBack() bool { return b.Behind && b.Reads < roomLevel 
 func (w *Watch) RoomMade(whose ident.AccountID, in *words.Words, limit int) (lines []Line, err error) {
 	err = w.cfg.Node.Directory(func(v directory.View) error {
 		for _, e := range v.Diary(directory.MaxDiary) {
-			if r, ok := e.RoomMade(); ok && r.Whose == whose && len(lines) < limit {
+			if r, ok := e.Named(); ok && r.Fate == directory.RoomMade && r.Whose == whose && len(lines) < limit {
 				line, _ := Tell(in, e, w.cfg.Now())
 				lines = append(lines, line)
 			}

@@ -103,7 +103,7 @@ func (w *world) idOf(login string) (id ident.AccountID) {
 func TestOnlyTheOwnerReadsWhatMadeRoom(t *testing.T) {
 	w, b := ada(t)
 	w.admit(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.decide(directory.Command{Diary: directory.RoomMade{Whose: w.idOf("ben"), Names: []string{"films/secret.txt"}, More: 3}.Entry()})
+	w.decide(directory.Command{Diary: directory.Named{Fate: directory.RoomMade, Whose: w.idOf("ben"), Names: []string{"films/secret.txt"}, More: 3}.Entry()})
 	ben := w.loggedIn("ben")
 	for his, hers := range map[string]string{"/": "/", "/removed/ben": "/removed/ada"} {
 		body, _ := ben.get(his)

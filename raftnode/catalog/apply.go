@@ -45,6 +45,7 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 	}
 	out.Index = index
 	t.remember(out)
+	t.arrive(out)
 	t.chain()
 	t.purge()
 	tx.Put(metaKey(), encode(t.meta))

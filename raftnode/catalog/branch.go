@@ -214,7 +214,7 @@ func (b *branch) takeAway(m NodeID, mat node, known bool, n NodeID, at node, te 
 	if b.mine.get(removedKey(mat.Removed, m), &r) {
 		w.Author, w.Time = r.By, cmp.Or(r.Date, r.Time)
 		if te.IsDir {
-			w.After = b.gone(m)
+			w.After, changed = b.gone(m), changed || b.unseenIn(n)
 		} else if w.After = b.edits(r.Entry, n, te); len(w.After) > 0 {
 			w.Op.Base, changed = r.Entry.Version, false
 		}

@@ -59,6 +59,8 @@ var branchRows = map[string]struct{ tree, removed string }{
 	"directory removed, move out of it: stays removed":               {"/f=0", "/d"},
 	"directory removed, move into it: refused, stays":                {"/f=0", "/d"},
 	"edit, replacing move over it: the edit is among the removed":    {"/f=A /f (kept at Mill Lane, 12 Nov)=1", ""},
+	"move into a directory, its removal: goes with it":               {"/d=dir /d/f=0", ""},
+	"new file in a directory, its removal: goes with it":             {"/d=dir /d/f=A", ""},
 	"restore, restore: once":                                         {"/f=0", ""},
 }
 

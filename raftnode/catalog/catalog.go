@@ -162,6 +162,9 @@ type Op struct {
 	// Over is the version that Overwrite is meant for, zero when the author saw none there.
 	// Another one stays, and Node goes beside it. nil: whatever is there.
 	Over *WriteID `cbor:"18,keyasint,omitempty"`
+	// Saw is how much the author saw in a directory that the op takes away (View.Saw). One with more in it
+	// stays, if the write is promised. Zero: whatever is in it.
+	Saw uint64 `cbor:"19,keyasint,omitempty"`
 }
 
 // Write is one Op with who, when and after what.

@@ -45,7 +45,7 @@ func (w Write) For(level uint64) Write {
 		return w
 	}
 	w.Level, w.Promised, w.Accepted, w.Now = 0, false, 0, 0
-	w.Op.Record, w.Op.Only, w.Op.Over, w.Op.If.Digest = false, nil, nil, Digest{}
+	w.Op.Record, w.Op.Only, w.Op.Over, w.Op.If.Digest, w.Op.Saw = false, nil, nil, Digest{}, 0
 	if w.Op.Kind.Needs() > 1 {
 		w.Op = Op{Kind: Unlock, Lock: &Lock{Token: w.ID.String()}}
 	}
@@ -55,7 +55,7 @@ func (w Write) For(level uint64) Write {
 // ofLevel1 reports whether a box that reads level 1 alone could read the write.
 func (w *Write) ofLevel1() bool {
 	return w.Level == 0 && !w.Promised && w.Accepted == 0 && w.Now == 0 &&
-		!w.Op.Record && len(w.Op.Only) == 0 && w.Op.Over == nil && w.Op.If.Digest == Digest{} && w.Op.Kind.Needs() == 1
+		!w.Op.Record && len(w.Op.Only) == 0 && w.Op.Over == nil && w.Op.Saw == 0 && w.Op.If.Digest == Digest{} && w.Op.Kind.Needs() == 1
 }
 
 // old reports whether the space still follows the rules of level 1.

@@ -138,6 +138,9 @@ func (t *txn) purgeDoomed() {
 	if at, _ := t.node(n); at.IsDir {
 		t.tx.Delete(nodeKey(n))
 		t.tx.Delete(digestKey(n))
+		if !t.old() {
+			t.tx.Delete(arrivalsKey(n))
+		}
 		t.dropLock(n)
 	}
 }

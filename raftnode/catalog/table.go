@@ -26,6 +26,7 @@ const (
 	tableDoomed   = 0x1d // node whose entries or versions are being purged → nothing
 	tableDigests  = 0x1e // directory → Digest
 	tableNumbered = 0x1f // node that got a number at the switch → nothing, for 30 days
+	tableArrivals = 0x20 // directory → arrivals
 )
 
 // meta counts what the tables hold.

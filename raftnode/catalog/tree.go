@@ -103,7 +103,7 @@ func (t *txn) replaces(target Entry) bool {
 		saw.Version = *t.op.Over
 		t.get(writeKey(tableLanded, *t.op.Over), &saw) // the same bytes may be another version
 	}
-	return t.op.Overwrite && target.Name == t.nameMeant(target.Dir) && saw.Version == target.Version
+	return t.op.Overwrite && target.Name == t.nameMeant(target.Dir) && saw.Version == target.Version && !t.unseenIn(target)
 }
 
 // mayMove judges a move of e to a place where target may stand; 0 allows it.
@@ -145,7 +145,7 @@ func (t *txn) remove() Outcome {
 		return t.refuse(NotFound)
 	case !t.lives(e.Node, at):
 		return t.at(Done, e)
-	case !e.IsDir && !t.op.Base.IsZero() && e.Version != t.base, !t.matches(e):
+	case !e.IsDir && !t.op.Base.IsZero() && e.Version != t.base, !t.matches(e), t.unseenIn(e):
 		return t.refuse(Precondition)
 	case t.locked(e.Dir), t.lockedBelow(e):
 		return t.refuse(Locked)

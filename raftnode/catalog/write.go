@@ -193,6 +193,7 @@ func (o *Op) hasOthers() bool {
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
 		o.Kind != Put && o.Kind != SetProps && len(o.Only) > 0 ||
 		o.Kind != Purge && len(o.Purge) > 0 ||
+		o.Kind != Move && o.Kind != Remove && o.Saw != 0 ||
 		o.Kind != Move && o.Over != nil
 }
 

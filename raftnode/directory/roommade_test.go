@@ -17,11 +17,11 @@ func FuzzRoomMadeFitsARow(f *testing.F) {
 		if slices.Contains(strings.Split(name, "/"), "") {
 			return
 		}
-		e := RoomMade{Whose: "00000000000000aa", Names: slices.Repeat([]string{name}, int(n))}.Entry()
+		e := Named{Fate: RoomMade, Whose: "00000000000000aa", Names: slices.Repeat([]string{name}, int(n))}.Entry()
 		if len(name) > maxText {
 			name = path.Base(name)
 		}
-		r, _ := e.RoomMade()
+		r, _ := e.Named()
 		if err := e.check(); err != nil || len(r.Names)+r.More != int(n) || slices.ContainsFunc(r.Names, func(s string) bool { return s != name }) {
 			t.Errorf("%+v, %v", r, err)
 		}

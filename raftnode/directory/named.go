@@ -2,30 +2,41 @@ package directory
 
 import (
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
 	"redhen/provision/ident"
 )
 
-// RoomMade is a row of the diary: removed files went before their time, because a disk was full.
-// It is for their owner's eyes alone.
-type RoomMade struct {
+// Named is a row of the diary that says what became of files. It is for their owner's eyes alone.
+type Named struct {
+	Fate  Fate
 	Whose ident.AccountID
 	Names []string // of a file in a removed folder: "folder/file"
 	More  int      // for whose names the row had no place
 }
 
+// Fate is what became of files. Its values are stored and never change.
+type Fate string
+
+// The fates.
 const (
-	whatRoomMade = "room-made"
-	nameFields   = 14
-	nameGap      = "//" // between the names in a field
+	RoomMade   Fate = "room-made"   // removed files went before their time, because a disk was full
+	KeptBeside Fate = "kept-beside" // what a box apart said yes to stands beside a rival, under these names
+	NotDone    Fate = "not-done"    // what a box apart said yes to was refused later
+	NotSent    Fate = "not-sent"    // a disk lost the changes before another house had them
+)
+
+const (
+	nameFields = 14
+	nameGap    = "//" // between the names in a field
 )
 
 func nameField(i int) string { return "names-" + strconv.Itoa(i) }
 
 // Entry returns the row as it is stored.
-func (r RoomMade) Entry() *Entry {
+func (r Named) Entry() *Entry {
 	about := map[string]string{"account": string(r.Whose)}
 	field := 0
 	for _, name := range r.Names {
@@ -42,12 +53,12 @@ func (r RoomMade) Entry() *Entry {
 		about[nameField(field)] = strings.TrimPrefix(about[nameField(field)]+nameGap+name, nameGap)
 	}
 	about["more"] = strconv.Itoa(r.More)
-	return &Entry{What: whatRoomMade, About: about}
+	return &Entry{What: string(r.Fate), About: about}
 }
 
-// RoomMade reads such a row; false for any other.
-func (e Entry) RoomMade() (r RoomMade, ok bool) {
-	if e.What != whatRoomMade {
+// Named reads such a row; false for any other.
+func (e Entry) Named() (r Named, ok bool) {
+	if r.Fate = Fate(e.What); !slices.Contains([]Fate{RoomMade, KeptBeside, NotDone, NotSent}, r.Fate) {
 		return r, false
 	}
 	r.Whose = ident.AccountID(e.About["account"])
