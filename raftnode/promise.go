@@ -25,10 +25,14 @@ func (p *pending) at(level uint64) catalog.Write {
 
 // offered returns the write as it is offered now.
 func (s *Space) offered(p *pending) catalog.Write {
-	level := s.level()
+	level, apart := s.level(), s.apart()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return p.at(level)
+	w := p.at(level)
+	if k := w.Op.Kind; apart && !p.insists && (k == catalog.Move || k == catalog.Remove) {
+		w.Promised = true // its yes is about to be given, and no second offer mends what the first has done
+	}
+	return w.For(level)
 }
 
 // promise notes that a write is answered with yes. It is false when raft has refused it meanwhile.

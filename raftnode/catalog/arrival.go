@@ -16,7 +16,7 @@ func (t *txn) arrive(out Outcome) {
 	case t.old() || k != Put && k != Mkdir && k != Move && k != Restore:
 	case !out.Status.Refused():
 		t.arriveIn(out.Dir, t.w.ID.Box)
-	case k == Move && t.w.Promised:
+	case k == Move && t.answered():
 		if _, at, ok := t.meant(); ok && at.Removed == 0 {
 			t.arriveIn(at.Dir, "")
 		}
@@ -59,9 +59,15 @@ func (v View) Saw(op Op, box ident.BoxID) uint64 {
 	return v.arrived(e.Node, box)
 }
 
+// answered reports whether the write was promised, or has been on its way for so long that it may be by now.
+func (t *txn) answered() bool {
+	const slow = 4000 // milliseconds
+	return t.w.Promised || t.w.Accepted > 0 && t.w.Now-t.w.Accepted > slow
+}
+
 // unseenIn reports whether a directory has got something of which the author, who was apart, could not know.
 func (t *txn) unseenIn(e Entry) bool {
-	return t.w.Promised && t.op.Saw != 0 && t.arrived(e.Node, t.w.ID.Box) > t.op.Saw
+	return t.answered() && t.op.Saw != 0 && t.arrived(e.Node, t.w.ID.Box) > t.op.Saw
 }
 
 // unseenIn reports whether theirs has something in a directory of which mine never heard.
