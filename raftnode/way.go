@@ -136,9 +136,22 @@ func (n *Node) asideSteps(f stateFile) []func() error {
 		},
 		func() error {
 			n.log.Info("branch put aside", "shard", f.shard, "replica", f.id)
+			if fileThere(branchPath(r)) && neverBegan(r.path) { // the box turned back, and the branch has all
+				return onefile.Remove(r.path)
+			}
 			return onefile.Rename(r.path, branchPath(r))
 		},
 	}
+}
+
+// neverBegan reports whether a state is whole and has no entry.
+func neverBegan(path string) bool {
+	state, err := kv.Open(path)
+	if err != nil {
+		return false
+	}
+	empty := appliedIndex(state) == 0
+	return state.Close() == nil && empty
 }
 
 // finishState brings a state to the end of its log. One that is damaged stays as it is, and openBranch tells of it:
