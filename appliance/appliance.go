@@ -230,7 +230,7 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	if !errors.Is(err, raftlog.ErrDamaged) {
 		return l, err
 	}
-	aside := fmt.Sprintf("%s%s%d", dir, statedir.DotDamaged, time.Now().UnixMilli())
+	aside := statedir.AsideName(dir, time.Now())
 	log.Error("raft log damaged", "err", err, "kept", aside)
 	if err := os.Rename(dir, aside); err != nil {
 		return nil, fmt.Errorf("set damaged raft log aside: %w", err)

@@ -122,7 +122,7 @@ func (r *replica) offerState(atLeast uint64) stateReply {
 
 // setAside keeps a damaged file for whoever wants to look at it.
 func setAside(path string, now time.Time) (aside string, err error) {
-	aside = fmt.Sprintf("%s%s%d", path, statedir.DotDamaged, now.UnixMilli())
+	aside = statedir.AsideName(path, now)
 	return aside, onefile.Rename(path, aside)
 }
 

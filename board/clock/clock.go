@@ -32,6 +32,7 @@ const (
 // without a chip is never ahead, as it went on from a time that had been; so it is never
 // set back.
 func Behind(now time.Time, friends []time.Time) (then time.Time, behind bool) {
+	friends = slices.DeleteFunc(slices.Clone(friends), func(t time.Time) bool { return t.Unix() < Zero }) // never set
 	if len(friends) == 0 {
 		return now, false
 	}

@@ -36,7 +36,7 @@ func TestTheMiddleOfFriendsCountsAndNothingIsSetBack(t *testing.T) {
 func TestAClockThatWasNeverSet(t *testing.T) {
 	right := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC)
 	for _, now := range []time.Time{time.Unix(9, 0), time.Date(2001, 9, 9, 0, 0, 0, 0, time.UTC)} {
-		if then, behind := Behind(now, []time.Time{right}); !behind || !then.Equal(right) {
+		if then, behind := Behind(now, []time.Time{right, time.Unix(5, 0)}); !behind || !then.Equal(right) {
 			t.Errorf("%v: got %v, %t", now, then, behind)
 		}
 		if then, behind := Behind(now, []time.Time{right.AddDate(60, 0, 0)}); behind {
