@@ -49,8 +49,8 @@ type saver struct {
 	drafts int // saved under If-Match before the text
 }
 
-func (s saver) Authenticate(http.Header, *http.Request) (ident.AccountID, bool) {
-	return idOfLogin(s.t, s.Box, "ada"), true
+func (s saver) Authenticate(http.Header, *http.Request) (ident.AccountID, error) {
+	return idOfLogin(s.t, s.Box, "ada"), nil
 }
 
 func (saver) Names(context.Context, ident.AccountID) ([]string, error) { return []string{"ada"}, nil }
