@@ -19,7 +19,7 @@ func machineCares() []row {
 
 func machineNotes() []row {
 	return []row{
-		{code: CodeDiskErrors, weight: Note, find: findDiskErrors},
+		{code: CodeDiskErrors, weight: Note, find: onlyBox(findDiskErrors)},
 		{code: CodePowerWasLow, weight: Note, find: findPower(false)},
 		{code: CodeBetterDisk, weight: Note, find: findBetterDisk},
 		{code: CodeWifi, weight: Note, find: findWifi},
