@@ -77,12 +77,12 @@ SIMTMP := $(shell [ -w /dev/shm ] && echo /dev/shm || echo /tmp)
 raftnodetest = cd raftnode && GOGC=400 TMPDIR=$(SIMTMP) ../$(OUT)/raftnode.test -test.timeout 2h
 define simulate
 	@$(GO) test -c -o $(OUT)/raftnode.test ./raftnode
-	@cd raftnode && for from in $$(seq 1 50 $(1)); do echo TestRandomCircles $$from TestRandomTwoHouses $$from; done | \
+	@cd raftnode && for from in $$(seq 1 50 $(1)); do echo TestRandomCircles $$from TestRandomTwoHouses $$from TestRandomRot $$from; done | \
 	  GOGC=400 TMPDIR=$(SIMTMP) xargs -P 2 -n 2 sh -c '../$(OUT)/raftnode.test -test.timeout 30m -test.run "^$$0\$$" -from $$1 -seeds 50 $(2)'
 	@echo "simulation: $(1) seeds of each story, all promises kept"
 endef
 
-sim: build ## 200 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
+sim: build ## 300 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
 	$(call simulate,100)
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20

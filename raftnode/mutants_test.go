@@ -30,6 +30,7 @@ type mutant struct {
 const (
 	circles = "TestRandomCircles"
 	two     = "TestRandomTwoHouses"
+	rot     = "TestRandomRot"
 )
 
 var mutants = []mutant{{
@@ -68,6 +69,22 @@ var mutants = []mutant{{
 	name: "skip the fsync of the journal", story: two, file: "journal/file.go",
 	before: "	if err := f.f.Sync(); err != nil {\n		return f.stop(err)\n	}",
 	after:  "	if !mistaken(NAME) {\n		if err := f.f.Sync(); err != nil {\n			return f.stop(err)\n		}\n	}",
+}, {
+	name: "cut the log above the second copy", story: rot, file: "replica.go",
+	before: "	to = min(to, r.secondNeeds())\n",
+	after:  "	if !mistaken(NAME) {\n		to = min(to, r.secondNeeds())\n	}\n",
+}, {
+	name: "go back to the second copy without the log", story: rot, file: "restore.go",
+	before: "			_, _, err = o.applyOne(e)\n",
+	after:  "			if mistaken(NAME) {\n				e = &pb.Entry{Index: e.Index, Term: e.Term}\n			}\n			_, _, err = o.applyOne(e)\n",
+}, {
+	name: "never check the second copy", story: rot, file: "mend.go",
+	before: "	if err == nil {\n		err = r.checkSecond(ctx)",
+	after:  "	if err == nil && !mistaken(NAME) {\n		err = r.checkSecond(ctx)",
+}, {
+	name: "a missing state was never there", story: rot, file: "restore.go",
+	before: "	if id == 0 {\n",
+	after:  "	if id == 0 || mistaken(NAME) {\n",
 }, {
 	name: "forget dedup", story: circles, file: "catalog/apply.go",
 	before: "	before, again := t.Outcome(w.ID)",

@@ -85,6 +85,10 @@ func (s *rotStory) rot() {
 	case "runs":
 		harms[harm]()
 		s.scrub()
+		if path != state { // the second copy must be good again at once
+			s.harms(state, nil)["emptied"]()
+			s.scrub()
+		}
 		return
 	case "log":
 		s.a.Stop()
