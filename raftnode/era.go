@@ -228,6 +228,7 @@ func (n *Node) movingSteps(r *replica, id ident.ReplicaID, term uint64) []func()
 	fresh := &replica{n: n, shard: r.shard, id: id, path: n.statePath(r.shard, id)}
 	return append([]func() error{
 		r.state.Close,
+		r.leaveSecond,
 		func() error { return n.useNumber(r.shard, id) },
 		func() error { return n.restartLog(r.shard, term) },
 		func() error { return fresh.beginReset(appliedIndex(r.state)) },

@@ -68,6 +68,15 @@ func (r *replica) closeIfOld() error {
 	return nil
 }
 
+// leaveSecond sets the second copy aside when an empty state gets another number. It restored nothing, and
+// beside it the state would look emptied again under each new number.
+func (r *replica) leaveSecond() error {
+	if appliedIndex(r.state) > 0 || !fileThere(r.secondPath()) {
+		return nil
+	}
+	return onefile.Rename(r.secondPath(), statedir.AsideName(r.path, r.n.now()))
+}
+
 // claimedEnd returns where a state file says that it ends, zero when it does not say.
 func claimedEnd(path string) (at logEnd) {
 	at.Index, at.Term = kv.Peek(path)
