@@ -96,9 +96,15 @@ type Box struct {
 // Box starts a fresh box on a spot; it is in no circle.
 func (w *World) Box(name, house string, at *p2ptest.Spot) *Box {
 	w.T.Helper()
+	b := w.Off(name, house, at)
+	b.Start()
+	return b
+}
+
+// Off puts a box on a spot that is yet to be started, and whose disk is empty.
+func (w *World) Off(name, house string, at *p2ptest.Spot) *Box {
 	b := &Box{Name: name, House: house, Spot: at, Log: &Log{}, Dir: filepath.Join(w.dir, name), w: w}
 	w.boxes = append(w.boxes, b)
-	b.Start()
 	return b
 }
 

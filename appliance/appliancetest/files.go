@@ -3,6 +3,7 @@ package appliancetest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -32,6 +33,9 @@ func (b *Box) TryWrite(ctx context.Context, login, path string, body []byte) (sp
 // TryUpload puts a file of a size into the account's own space.
 func (b *Box) TryUpload(ctx context.Context, login, path string, body io.Reader, size int64) (a space.Answer, err error) {
 	err = b.AtTheDoor(ctx, func(ctx context.Context) error {
+		if why := b.Stuck(); !why.IsZero() { // its doors say so
+			return errors.New(why.Sentence(nil))
+		}
 		fs, err := b.Files(ctx, login)
 		if err != nil {
 			return err
