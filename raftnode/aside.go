@@ -24,7 +24,7 @@ func (r *replica) isBefore(era uint64) bool {
 
 // leaveEra puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
 func (n *Node) leaveEra(g *group) {
-	if g.standing == outgoing {
+	if g.standing == outgoing || g.standing == parted {
 		return
 	}
 	move(&g.standing, outgoing)
@@ -91,21 +91,12 @@ func (n *Node) finishEra(rep *replica) {
 		return
 	}
 	n.endGroup(rep)
-	n.endWork(rep, func() error {
-		err := n.keepOwn(rep.shard)
-		if err == nil && rep.logGoesOn() {
-			err = rep.applyTail()
-		}
-		if err = errors.Join(err, rep.state.Flush()); err != nil {
-			return err
-		}
-		return n.withTheirs(rep.shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, theirs) })
-	}, func(err error) {
+	n.endWork(rep, func() error { return n.lastWords(rep, rep.id) }, func(err error) {
 		if n.replica(rep.shard) != rep {
 			return // its space was removed meanwhile
 		}
 		if err != nil { // the disk is full, perhaps
-			n.backToEra(rep, err)
+			n.tryAgain(rep, err)
 			return
 		}
 		if err := n.putAside(rep); err != nil {
@@ -114,9 +105,9 @@ func (n *Node) finishEra(rep *replica) {
 	})
 }
 
-// backToEra has a replica of an old era go on that could not be brought to its end, after a while: then that is tried
+// tryAgain has a replica go on that could not be brought to its end, after a while: then that is tried
 // again. Readers here miss nothing meanwhile. On the loop.
-func (n *Node) backToEra(rep *replica, why error) {
+func (n *Node) tryAgain(rep *replica, why error) {
 	n.trouble(rep.shard, why)
 	time.AfterFunc(debtRetry, func() {
 		n.mail.put(func() {
@@ -129,9 +120,9 @@ func (n *Node) backToEra(rep *replica, why error) {
 }
 
 // keepDifferences puts into the journal what the state of a replica has and theirs has not.
-func (n *Node) keepDifferences(rep *replica, theirs *kv.Store) error {
+func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.Store) error {
 	s := n.Space(rep.shard)
-	hand := n.hand(rep.id, n.namesHere())
+	hand := n.hand(branch, n.namesHere())
 	known := s.waiting() // and what is brought now: it may be decided before all is compared
 	for {
 		ws, err := n.differences(rep.state, theirs, hand, known)

@@ -125,7 +125,9 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	case beat.Digest != b.n.digest(from, b.n.cfg.Box):
 		b.n.wakeLedBy(from)
 	}
-	b.n.tallies.hear(from, beat)
+	if b.n.tallies.hear(from, beat) {
+		b.n.heedCounts(from)
+	}
 	b.n.heardBeat(from, p)
 }
 

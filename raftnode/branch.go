@@ -38,8 +38,10 @@ type branch struct {
 }
 
 // branchPath is where the state of a replica stays that was put aside.
-func branchPath(r *replica) string {
-	return strings.TrimSuffix(r.path, statedir.DotDB) + statedir.DotBranch
+func branchPath(r *replica) string { return r.n.branchPath(r.shard, r.id) }
+
+func (n *Node) branchPath(shard ident.ShardID, id ident.ReplicaID) string {
+	return strings.TrimSuffix(n.statePath(shard, id), statedir.DotDB) + statedir.DotBranch
 }
 
 // openBranches finds the branches on disk, and those that are kept aside.
@@ -131,10 +133,13 @@ func (n *Node) bringBranches(ctx context.Context) {
 // bringHome takes one step; it is done when nothing is left to bring and nothing that was
 // brought waits to be decided.
 func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) {
+	rep := n.replica(b.shard)
+	if rep != nil && (rep.parted() || rep.in() == ending) { // its state may be the branch itself
+		return false, errParted
+	}
 	if b.shard == ident.CircleShard {
 		return n.bringRecords(ctx, b)
 	}
-	rep := n.replica(b.shard)
 	switch {
 	case n.removed(b.shard):
 		return true, nil
@@ -251,6 +256,9 @@ func (n *Node) bringRecord(ctx context.Context, c directory.Command) error {
 		first, err := n.First(s.Space.ID, s.Space.Owner, s.Space.Copies)
 		if err != nil {
 			first = []placement.Replica{{ID: 1, Box: n.cfg.Box, Role: placement.Voter}}
+		}
+		if n.replica(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.First, func(r placement.Replica) bool { return !n.active(r.Box) }) {
+			first = s.Space.First // its replicas go on under their numbers
 		}
 		s.Replicas = first
 	}

@@ -241,6 +241,7 @@ func damageState(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) {
 func TestADamagedBranchIsToldOf(t *testing.T) {
 	inTwoBranches(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
+		time.Sleep(3 * time.Second) // the other side has its space in the new era, to compare with
 		if err := c.GiveWay(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}

@@ -390,7 +390,9 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 	newer := g != nil && g.id >= p.Next
 	if g != nil {
 		g.place(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
-		if g.standing == gone {
+		if g.standing == gone && g.unled && !g.rep.expelled() {
+			n.leaveUnled(g)
+		} else if g.standing == gone {
 			n.giveUp(g)
 			g = nil
 		}

@@ -1,6 +1,9 @@
 package raftnode
 
 import (
+	"context"
+	"os"
+
 	"redhen/provision/ident"
 )
 
@@ -17,7 +20,7 @@ func (n *Node) askCounted() {
 		if g.standing != unplaced {
 			continue
 		}
-		q := askCounted{shard, g.id, appliedIndex(g.rep.state)}
+		q := askCounted{shard, g.id, appliedIndex(g.rep.state), g.unled}
 		for _, box := range n.holders(shard) {
 			if n.beats.alive(box) {
 				n.post(box, func(f *frame) { f.Count = append(f.Count, q) }, 32)
@@ -28,7 +31,7 @@ func (n *Node) askCounted() {
 
 func (n *Node) hearCounts(from ident.BoxID, f frame) {
 	for _, q := range f.Count {
-		if g := n.groups[q.Shard]; g != nil && g.removed(q) {
+		if g := n.groups[q.Shard]; g != nil && g.removed(from, q) {
 			t := tellGone{q.Shard, q.From}
 			n.post(from, func(f *frame) { f.Gone = append(f.Gone, t) }, 32)
 		}
@@ -45,8 +48,8 @@ func (n *Node) hearCounts(from ident.BoxID, f frame) {
 // removed reports whether the replica that asks was counted and is no more: what
 // is applied here includes all that it has applied, and does not count it. Since
 // numbers are never used again, that is for ever.
-func (g *group) removed(q askCounted) bool {
-	return g.rep.failure() == nil && len(g.mem.boxes) > 0 && appliedIndex(g.rep.state) >= q.Applied && !g.mem.has(q.From)
+func (g *group) removed(from ident.BoxID, q askCounted) bool {
+	return g.rep.failure() == nil && len(g.mem.boxes) > 0 && (appliedIndex(g.rep.state) >= q.Applied || q.Unled && g.leads()) && g.mem.boxes[q.From] != from
 }
 
 // place notes whether the placement names the replica here.
@@ -56,5 +59,30 @@ func (g *group) place(named bool) {
 		move(&g.standing, placed)
 	case !named && g.standing == placed:
 		move(&g.standing, unplaced)
+		g.unled = g.n.tallies.running() && (g.lead == 0 || g.leaderless() || g.mem.alone(g.id))
 	}
+}
+
+// leaveUnled gives a replica up when the others have all that it has, and makes it a branch otherwise; on the loop.
+func (n *Node) leaveUnled(g *group) {
+	move(&g.standing, outgoing)
+	rep := g.rep
+	n.spawn(func(context.Context) {
+		for n.fetchCopy(rep.life, rep.shard, n.holders(rep.shard), 0) != nil {
+			if pause(rep.life, debtRetry); rep.life.Err() != nil {
+				return
+			}
+		}
+		err := rep.followedBy(n.theirsPath(rep.shard))
+		n.mail.put(func() {
+			if err != nil || rep.logEnd() != stateEnd(rep) {
+				n.finishEra(rep)
+			} else if n.groupOf(rep) != nil {
+				g.unled = false
+				move(&g.standing, gone)
+				_ = os.Remove(n.theirsPath(rep.shard)) // else the next start does
+				n.followCircle()
+			}
+		})
+	})
 }

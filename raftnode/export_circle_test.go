@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/kv"
 	"redhen/raftnode/vfs"
 )
 
@@ -26,4 +28,35 @@ func (n *Node) FilesOf(shard ident.ShardID) []string {
 	}
 	journals, _ := n.cfg.FS.ReadDir(n.journalDir())
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
+}
+
+// Miscount has the state of a shard get a record that no entry brought, as by a fault of the memory. The box is down.
+func Miscount(dir string, shard ident.ShardID, id ident.ReplicaID) error {
+	path := StatePath(dir, shard, id)
+	old, err := kv.Open(path)
+	if err != nil {
+		return err
+	}
+	defer old.Close()
+	next, err := kv.Open(path + ".rebuilt")
+	if err != nil {
+		return err
+	}
+	index, term := old.Applied()
+	err = next.Apply(index, term, func(tx kv.Writer) error {
+		tx.Put([]byte{0x01, 'x'}, []byte("stray"))
+		return old.View(func(r kv.Reader) error {
+			for k, v := range r.Scan(nil, nil) {
+				tx.Put(k, v)
+			}
+			return nil
+		})
+	})
+	return errors.Join(err, next.Close(), old.Replace(path+".rebuilt"))
+}
+
+// HasRaft reports whether a frame has messages of raft.
+func HasRaft(b []byte) bool {
+	f, err := decodeFrame(b)
+	return err == nil && len(f.Raft) > 0
 }

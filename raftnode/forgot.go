@@ -30,6 +30,8 @@ type Forgotten struct {
 	Found Position    // where its log ended at the start; zero: it was not there
 	Had   Position    // the last committed entry that it is known to have had
 	By    ident.BoxID // who knows that
+
+	Nowhere bool // no box of the circle has that entry any more
 }
 
 type replicaName struct {
@@ -65,16 +67,39 @@ func (r *replica) count() (count, bool) {
 
 // compare takes what a friend remembers of this box. It is held against the logs as they
 // were found: they may have grown since, and with other entries.
-func (t *tallies) compare(by ident.BoxID, told []count) {
+func (t *tallies) compare(by ident.BoxID, told []count) (news bool) {
 	for _, c := range told {
 		name, f := replicaName{c.Shard, c.Replica}, Forgotten{Shard: c.Shard, Had: c.At, By: by}
 		if start := t.atStart[c.Shard]; start.Replica == c.Replica {
 			f.Found = start.At
 		}
 		if !f.Found.Reaches(c.At) && !t.behind[name].Had.Reaches(c.At) && len(t.behind) < maxTallyRows {
-			t.behind[name] = f
+			t.behind[name], news = f, true
 		}
 	}
+	return news
+}
+
+// awaits reports whether a box has yet to tell what it remembers of this one.
+func (t *tallies) awaits(box ident.BoxID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.awaited[box] > 0
+}
+
+func (t *tallies) forgotten(shard ident.ShardID, id ident.ReplicaID) (Forgotten, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f, ok := t.behind[replicaName{shard, id}]
+	return f, ok
+}
+
+func (t *tallies) giveUp(shard ident.ShardID, id ident.ReplicaID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.behind[replicaName{shard, id}]
+	f.Nowhere = true
+	t.behind[replicaName{shard, id}] = f
 }
 
 // keep remembers a count of another box; false when there is no room. Under one number it
@@ -124,6 +149,11 @@ func (n *Node) openCounts() {
 		term, _ := rep.log.Term(last)  // known of the last entry
 		t.atStart[shard] = count{Shard: shard, Replica: rep.id, At: Position{term, last}}
 	}
+	if t.on = n.Level() >= 2; t.on {
+		for _, box := range n.everybody() {
+			t.awaited[box] = countsWithin
+		}
+	}
 	var saved map[ident.BoxID][]count
 	if b, ok := onefile.Checked(n.countsPath(), maxCountsFile); !ok || wire.Unmarshal(b, &saved) != nil {
 		return // a count that is too high would say for ever that a friend forgot
@@ -160,4 +190,36 @@ func (t *tallies) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]count {
 		counts[box] = slices.Collect(maps.Values(t.counts[box]))
 	}
 	return counts
+}
+
+// CardStatus says what a disk that forgot, here or elsewhere, has done to one replica since the start.
+type CardStatus struct {
+	Forgot  bool `cbor:"1,keyasint,omitempty"` // it began with less than it once had
+	Behind  bool `cbor:"2,keyasint,omitempty"` // and has not caught up
+	Nowhere bool `cbor:"3,keyasint,omitempty"` // and no other box has the rest
+	Parted  bool `cbor:"4,keyasint,omitempty"` // its state was not that of the others
+	Branch  bool `cbor:"5,keyasint,omitempty"` // and what only it has is not home yet
+}
+
+func (n *Node) addCards(shards map[ident.ShardID]ShardStatus) {
+	if !n.tallies.running() {
+		return
+	}
+	for shard, rep := range n.held() {
+		sh, ok := shards[shard]
+		if !ok {
+			continue
+		}
+		f, forgot := n.tallies.forgotten(shard, rep.id)
+		n.mu.Lock()
+		parted := n.mends[shard].partings > 0
+		open := slices.ContainsFunc(n.branches, func(b *branch) bool { return b.shard == shard })
+		mended := n.mends[shard].logs > 0 // a log that was lost is told as such
+		n.mu.Unlock()
+		sh.Card = CardStatus{Parted: parted || rep.parted(), Branch: parted && open || rep.parted()}
+		if forgot && !mended && rep.failure() == nil {
+			sh.Card.Forgot, sh.Card.Behind, sh.Card.Nowhere = true, rep.behind(), f.Nowhere
+		}
+		shards[shard] = sh
+	}
 }

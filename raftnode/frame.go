@@ -64,6 +64,16 @@ type lostPart struct {
 type askWhole struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
+
+	// From level 2 on.
+	Sum     bool     `cbor:"3,keyasint,omitempty"` // the sum of its state is asked for, too
+	Verdict stateSum `cbor:"4,keyasint,omitzero"`  // the leader's, where the replica told another
+}
+
+// stateSum is the sum of a state after an entry; see kv.Store.SumAt.
+type stateSum struct {
+	Index uint64 `cbor:"1,keyasint"`
+	Sum   uint64 `cbor:"2,keyasint"`
 }
 
 // tellWhole answers it, and comes unasked when it changes: every chunk of every
@@ -74,6 +84,7 @@ type tellWhole struct {
 	WholeTo uint64          `cbor:"3,keyasint,omitempty"` // Applied when nothing is owed
 	Applied uint64          `cbor:"4,keyasint,omitempty"`
 	Busy    bool            `cbor:"5,keyasint,omitempty"` // a snapshot is on its way here, or being put in place
+	Sum     stateSum        `cbor:"6,keyasint,omitzero"`  // if it was asked for
 }
 
 // askCounted is the question of a replica that the placement does not name any
@@ -82,6 +93,7 @@ type askCounted struct {
 	Shard   ident.ShardID   `cbor:"1,keyasint"`
 	From    ident.ReplicaID `cbor:"2,keyasint"`
 	Applied uint64          `cbor:"3,keyasint,omitempty"`
+	Unled   bool            `cbor:"4,keyasint,omitempty"` // from level 2 on: the leader's word will do, whatever it has applied
 }
 
 // tellGone answers it: a membership that was committed does not count the replica.

@@ -29,6 +29,7 @@ type group struct {
 	leadless time.Time // since when no leader is known; zero while one is
 
 	standing standing
+	unled    bool // it lost its place while no other box led it: its state is compared before it goes
 
 	eager  int // ticks in which a fresh shard's first replica asks for votes at once
 	asleep bool
@@ -46,6 +47,8 @@ type group struct {
 	sending map[ident.ReplicaID]time.Time
 
 	whole    map[ident.ReplicaID]wholeness // at the leader
+	like     map[ident.ReplicaID]likeness  // at the leader
+	ballots  map[ident.BoxID]*pb.Message   // that wait for the counts of their boxes
 	writer   writerRun
 	reading  map[string]func(index uint64)
 	lastMove time.Time
@@ -65,6 +68,8 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		hints:   map[ident.ReplicaID]ident.BoxID{},
 		sending: map[ident.ReplicaID]time.Time{},
 		whole:   map[ident.ReplicaID]wholeness{},
+		like:    map[ident.ReplicaID]likeness{},
+		ballots: map[ident.BoxID]*pb.Message{},
 		reading: map[string]func(uint64){},
 	}
 	g.mem = *rep.members.Load()
@@ -152,8 +157,11 @@ func (g *group) look() {
 	g.n.dirty = append(g.n.dirty, g)
 }
 
+// silent reports whether the group takes part in nothing.
+func (g *group) silent() bool { return g.standing == parted || g.rep.failure() != nil }
+
 func (g *group) tick() {
-	if g.asleep || g.rep.failure() != nil {
+	if g.asleep || g.silent() {
 		return
 	}
 	g.rn.Tick()
@@ -170,11 +178,18 @@ func (g *group) tick() {
 
 // step hands raft a message from another box.
 func (g *group) step(from ident.BoxID, m *pb.Message) {
-	if g.rep.failure() != nil || m.GetTo() != uint64(g.id) {
+	if g.silent() {
+		return
+	}
+	if m.GetTo() != uint64(g.id) {
+		g.hearOtherNumber(ident.ReplicaID(m.GetTo()))
 		return
 	}
 	if err := g.mayBe(from, m); err != nil {
 		g.n.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
+		return
+	}
+	if !g.mayElect(from, m) || !g.agrees(from, m) {
 		return
 	}
 	if m.GetType() == pb.MsgSnap {
@@ -288,6 +303,7 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 	g.lead = id
 	g.writer = writerRun{}
 	clear(g.whole)
+	clear(g.like)
 	g.mark, g.brake = g.tail, brake{}
 	if id == 0 {
 		g.leadless = g.n.now()
@@ -301,6 +317,7 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 
 // append makes raft's log write durable, in order; its answers go out after.
 func (g *group) append(m *pb.Message) {
+	g.offerDropped(m)
 	g.noteTail(m.GetEntries())
 	switch {
 	case g.intake == installing:
@@ -377,7 +394,7 @@ func (g *group) deliver(ms []*pb.Message) {
 func (g *group) send(m *pb.Message) {
 	to := ident.ReplicaID(m.GetTo())
 	box := g.boxOf(to)
-	if box == "" {
+	if box == "" || g.silent() || g.leadsUnasked(box) {
 		return
 	}
 	if m.GetType() == pb.MsgSnap {
@@ -387,6 +404,7 @@ func (g *group) send(m *pb.Message) {
 	if g.n.outside.withholds(box, g.shard, m) {
 		return // as if the line had lost it
 	}
+	g.addWitness(m)
 	b, err := proto.Marshal(m)
 	if err != nil {
 		g.rep.fail(fmt.Errorf("encode raft message: %w", err))

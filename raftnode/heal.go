@@ -69,7 +69,7 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 	}
 	rep := n.replica(q.Shard)
 	if q.Log {
-		if rep == nil || rep.failure() != nil {
+		if rep == nil || rep.failure() != nil || rep.behind() {
 			n.reply(s, stateReply{})
 		} else {
 			n.reply(s, stateReply{Have: true, End: rep.logEnd()})

@@ -150,7 +150,7 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	}
 	go func() {
 		defer close(ended)
-		if err := s.n.keepDifferences(rep, theirs); err != nil {
+		if err := s.n.keepDifferences(rep, 1, theirs); err != nil {
 			t.Error(err)
 		}
 	}()

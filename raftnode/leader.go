@@ -13,6 +13,9 @@ import (
 // that stopped, or has heard of no leader for long, may be the only one.
 func (n *Node) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxID, error) {
 	if rep := n.replica(shard); rep != nil {
+		if rep.parted() { // readers here would not see what is decided
+			return "", ErrApart
+		}
 		if err := rep.failure(); err == nil && rep.leadless() < apartAfter {
 			return n.ownLeader(ctx, rep)
 		}

@@ -143,8 +143,36 @@ var mutants = []mutant{{
 	after:  "	w.Now = g.rep.clock().Time\n	if mistaken(NAME) {\n		w.Now = w.Time\n	}\n",
 }, {
 	name: "fence off", story: "TestMessagesThatNoBoxMaySendAreRefused", file: "group.go",
-	before: "m.GetTo() != uint64(g.id) {\n		return\n	}\n	if err := g.mayBe",
-	after:  "!mistaken(NAME) && m.GetTo() != uint64(g.id) {\n		return\n	}\n	m.To = proto.Uint64(uint64(g.id))\n	if err := g.mayBe",
+	before: "	if m.GetTo() != uint64(g.id) {\n",
+	after:  "	if mistaken(NAME) {\n		m.To = proto.Uint64(uint64(g.id))\n	}\n	if m.GetTo() != uint64(g.id) {\n",
+}, {
+	name: "believe whoever has committed more", story: "TestRandomCards", file: "compare.go",
+	before: "	if m.GetTerm() < st.GetTerm() ||",
+	after:  "	if mistaken(NAME) || m.GetTerm() < st.GetTerm() ||",
+}, {
+	name: "take a snapshot unseen", story: "TestRandomCards", file: "compare.go",
+	before: "	if appliedIndex(r.state) <= 1 {",
+	after:  "	if mistaken(NAME) || appliedIndex(r.state) <= 1 {",
+}, {
+	name: "give way without a branch", story: "TestRandomCards", file: "part.go",
+	before: "	id := newNumberAfter(rep.id)\n",
+	after:  "	if mistaken(NAME) {\n		return nil\n	}\n	id := newNumberAfter(rep.id)\n",
+}, {
+	name: "a floor above what a branch has", story: "TestRandomCards", file: "catalog/apply.go",
+	before: "	if t.old() {\n		return keys, end.Seq",
+	after:  "	if t.old() || mistaken(NAME) {\n		return keys, end.Seq",
+}, {
+	name: "complete without comparing", story: "TestAStateThatDiffersByItselfGivesWayToTheOthers", file: "compare.go",
+	before: "	return id == g.id || g.like[id].same",
+	after:  "	return mistaken(NAME) || id == g.id || g.like[id].same",
+}, {
+	name: "vote below the count", story: "TestNobodyIsElectedBelowTheCount", file: "behind.go",
+	before: "	return !behind ||",
+	after:  "	return mistaken(NAME) || !behind ||",
+}, {
+	name: "drop what raft takes back", story: "TestAWriteThatRaftTakesBackIsOfferedAgain", file: "part.go",
+	before: "	if len(ws) > 0 {",
+	after:  "	if len(ws) > 0 && !mistaken(NAME) {",
 }, {
 	name: "promote with debt", story: "TestOnlyAWholeReplicaIsPromoted", file: "reconcile.go",
 	before: "	if w := g.whole[id]; g.shard",

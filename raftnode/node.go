@@ -284,6 +284,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.findCircle)
 	n.spawn(n.keepPlanning)
 	n.spawn(n.keepTallies)
+	n.spawn(n.watchBehind)
 	n.spawn(n.bringBranches)
 	n.spawn(n.keepTidy)
 	n.spawn(n.keepSeconds)
@@ -411,7 +412,8 @@ func (n *Node) hear(from ident.BoxID, f frame) {
 	}
 	for _, q := range f.Ask {
 		if g := n.groups[q.Shard]; g != nil && g.id == q.To {
-			g.answerWhole(from)
+			g.hearVerdict(from, q.Verdict)
+			g.answerWhole(from, q.Sum)
 		}
 	}
 	for _, t := range f.Tell {

@@ -43,14 +43,17 @@ const (
 	offering standing = "offering" // most voters left the circle: it asks to begin an era (takeover.go)
 	unplaced standing = "unplaced" // the placement does not name it any more (counted.go)
 	gone     standing = "gone"     // and neither does the membership, as another replica said
+	parted   standing = "parted"   // its state is not the leader's: it is silent until it has that one (part.go)
 	outgoing standing = "outgoing" // the shard goes on without it: it becomes a branch (aside.go)
 )
 
 func (s standing) next() []standing {
 	return map[standing][]standing{
-		placed:   {offering, unplaced, outgoing},
+		placed:   {offering, unplaced, parted, outgoing},
 		offering: {placed, outgoing},
-		unplaced: {placed, offering, gone, outgoing},
+		unplaced: {placed, offering, gone, parted, outgoing},
+		parted:   {placed},
+		outgoing: {gone},
 		gone:     {placed, outgoing},
 	}[s]
 }

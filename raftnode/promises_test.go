@@ -40,7 +40,12 @@ func (w *world) check() {
 		len(w.c.All()), w.calls, len(w.kept), far, len(w.hist.ops), len(w.c.Said.Of("", "leader")),
 		len(w.c.Said.Of("", "sending snapshot")), len(w.c.Said.Of("", "garbage removed")), w.burnt, w.rose)
 	w.hist.check(w.T)
-	oneLeaderATerm(w.T, w.c)
+	if !w.cards {
+		oneLeaderATerm(w.T, w.c)
+	}
+	if said := w.c.Said.Of("", "states have parted"); len(said) > 0 && !w.cards && !*liesFlag {
+		w.Errorf("states have parted, and no disk forgot: %v", said)
+	}
 	w.allInSight()
 	w.restoreAll()
 	if w.eventually("every catalog the same", func() (bool, error) { return w.c.Same(w.space) }) {

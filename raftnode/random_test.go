@@ -86,6 +86,7 @@ type world struct {
 	calls int               // operations begun, for the names of files
 	forks int               // how often both houses went on alone; the registers are others afterwards
 	rose  bool              // see risen
+	cards bool              // disks forget: the houses may part at any time, and only the end is judged
 	apart bool              // they do now: reads and writes of two sides are not linearizable
 	lost  map[string]uint64 // the last life of which a box's disk may have lost something
 }
@@ -220,6 +221,7 @@ func (w *world) act(rng *rand.Rand, b *raftnodetest.Box) {
 		_, _, _ = b.Remove(ctx, w.space, fmt.Sprintf("r%d", rng.IntN(3))) // what it removes, check restores
 	case k < 11:
 		_, _, _ = b.Move(ctx, w.space, w.keptName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
+	case w.cards:
 	case k < 13:
 		w.oneListADigest(ctx, b)
 		w.audit(ctx, b)

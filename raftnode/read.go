@@ -238,7 +238,7 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
-	s.sawUpTo(r.Applied)
+	s.sawUpTo(q.Index, r.Applied)
 	r.drawDigests()
 	return r, codes()[r.Code]
 }
@@ -320,9 +320,12 @@ func (s *Space) unsettled(recent bool) (index uint64, own [][]byte) {
 
 // sawUpTo notes what readers here have seen of the state of another box: the next
 // one that answers must have as much.
-func (s *Space) sawUpTo(index uint64) {
+func (s *Space) sawUpTo(asked, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if index > 0 && s.seen == asked { // less than was asked for, where that was seen on a branch
+		s.seen = index
+	}
 	s.seen = max(s.seen, index)
 }
 
@@ -441,6 +444,8 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (appl
 	switch {
 	case q.Any:
 		return 0, nil
+	case q.Index > rep.logEnd().Index && s.Barrier(ctx) == nil: // nothing newer was decided, but on a branch
+		return appliedIndex(rep.state), nil
 	case q.Index > 0 && rep.reach(ctx, q.Index) != nil:
 		return 0, errBehind
 	case q.Index > 0:

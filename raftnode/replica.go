@@ -82,6 +82,7 @@ type groupView struct {
 	leadBox  ident.BoxID
 	leads    bool
 	asleep   bool
+	parted   bool
 	term     uint64
 	applied  uint64
 	progress map[ident.ReplicaID]uint64 // matched index, at the leader
@@ -346,6 +347,7 @@ func (r *replica) changes() <-chan struct{} {
 // publish stores what others may know of the group.
 func (r *replica) publish(g *group) {
 	v := &groupView{lead: g.lead, leadBox: g.leaderBox(), leads: g.leads(), asleep: g.asleep, term: g.term, leadless: g.leadless}
+	v.parted = g.standing == parted
 	v.applied, _ = r.state.Applied()
 	v.last, _ = r.log.LastIndex()
 	if v.leads {

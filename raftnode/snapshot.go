@@ -140,6 +140,9 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		defer end()
 		g.rep.dropReceived(dst)
 		err := g.n.exchange.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
+		if err == nil {
+			err = g.rep.followedBy(dst)
+		}
 		g.n.mail.put(func() { g.fetched(from, m, err) })
 	})
 }
@@ -168,12 +171,16 @@ func (r *replica) dropReceived(keep string) {
 func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 	next := g.fetch.next
 	move(&g.intake, noSnapshot)
-	if g.n.groups[g.shard] != g {
+	if g.n.groups[g.shard] != g || g.standing == parted {
 		return
 	}
 	if next != nil {
 		next()
 		return
+	}
+	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errParted) && index > appliedIndex(g.rep.state) {
+		_ = os.Rename(g.rep.receivedPath(index), g.n.theirsPath(g.shard)) // else it comes once more
+		g.part(from, m.GetTerm(), index)
 	}
 	if err == nil {
 		g.stepForeign(from, m)

@@ -308,16 +308,22 @@ func (r *replica) ownTail() ([]catalog.Write, error) {
 // tailWrites returns the writes that the log has beyond the state, in their order.
 func (r *replica) tailWrites() (ws []catalog.Write, err error) {
 	err = r.tail(func(e *pb.Entry) error {
-		body, err := decodeEntry(e.GetData())
-		if e.GetType() != pb.EntryNormal || err != nil || body.Kind != entryWrite {
-			return nil // the applier judges it
-		}
-		if w, err := catalog.DecodeWrite(body.Body); err == nil {
+		if w, ok := writeOf(e); ok {
 			ws = append(ws, w)
 		}
 		return nil
 	})
 	return ws, err
+}
+
+// writeOf returns the write of an entry. One that cannot be read is for the applier to judge.
+func writeOf(e *pb.Entry) (catalog.Write, bool) {
+	body, err := decodeEntry(e.GetData())
+	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != entryWrite {
+		return catalog.Write{}, false
+	}
+	w, err := catalog.DecodeWrite(body.Body)
+	return w, err == nil
 }
 
 // resumeJournals sends what earlier runs accepted.

@@ -65,6 +65,8 @@ type ShardStatus struct {
 
 	// Known at the box itself alone.
 	Recopied bool `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
+
+	Card CardStatus `cbor:"30,keyasint,omitzero"` // sent from level 2 on
 }
 
 // MemberStatus is one replica of a shard. What it has is known at the leader only.
@@ -75,7 +77,7 @@ type MemberStatus struct {
 	Alive   bool            `cbor:"4,keyasint,omitempty"`
 	Behind  uint64          `cbor:"5,keyasint,omitempty"` // entries
 	Owes    bool            `cbor:"6,keyasint,omitempty"`
-	Known   bool            `cbor:"7,keyasint,omitempty"` // Behind and Owes are known here
+	Known   bool            `cbor:"7,keyasint,omitempty"` // Behind and Owes are known here, and its state was compared
 }
 
 // Complete reports whether the member has every entry and every chunk.
@@ -97,6 +99,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 		g.st.Chunks, g.st.Bytes = n.usage(ctx)
 		g.st.Care = n.care.status()
 		n.addSpaces(g.shards)
+		n.addCards(g.shards)
 		for _, id := range slices.Sorted(maps.Keys(g.shards)) {
 			g.st.Shards = append(g.st.Shards, g.shards[id])
 		}
@@ -186,7 +189,7 @@ func (g *group) status() ShardStatus {
 		box := g.mem.boxes[id]
 		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.isVoter(id), Alive: g.n.beats.alive(box)}
 		if pr, ok := progress[uint64(id)]; ok && st.Leads {
-			m.Known, m.Owes = true, g.n.owesChunks(box, g.shard)
+			m.Known, m.Owes = g.compared(id), g.n.owesChunks(box, g.shard)
 			m.Behind = last - min(last, pr.Match)
 		}
 		st.Members = append(st.Members, m)
@@ -248,14 +251,14 @@ func (n *Node) serveStatus(ctx context.Context, from ident.BoxID, s transport.St
 }
 
 // mends counts the damage to one replica that was made good.
-type mends struct{ chunks, states, logs, salvaged int }
+type mends struct{ chunks, states, logs, salvaged, partings int }
 
 // mended notes damage that was made good from another house.
 func (n *Node) mended(shard ident.ShardID, more mends) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	m := n.mends[shard]
-	n.mends[shard] = mends{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged}
+	n.mends[shard] = mends{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged, m.partings + more.partings}
 }
 
 // houseName is the name of this box's house, for the names of files kept beside others.

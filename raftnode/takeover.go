@@ -91,7 +91,7 @@ func (n *Node) mayTakeOver(ctx context.Context, lost []ident.BoxID) (*group, err
 	n.mail.put(func() {
 		g := n.groups[ident.CircleShard]
 		if g == nil {
-			got <- verdict{err: ErrNoCircle}
+			got <- verdict{err: n.whyNoGroup(lost)}
 			return
 		}
 		got <- verdict{g, n.left(g, lost), n.judgeLoss(g, lost)}
@@ -102,10 +102,20 @@ func (n *Node) mayTakeOver(ctx context.Context, lost []ident.BoxID) (*group, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if v.err != nil {
+	if v.err != nil && (!errors.Is(v.err, ErrEnoughLeft) || n.enoughVote(ctx, v.g.rep, v.others)) {
 		return nil, v.err
 	}
 	return v.g, n.hasMost(ctx, v.g.rep, v.others, false)
+}
+
+// whyNoGroup sends the keeper of a box whose records wait to be healed to another one that is heard.
+func (n *Node) whyNoGroup(lost []ident.BoxID) error {
+	for _, box := range n.others() {
+		if n.beats.alive(box) && !slices.Contains(lost, box) {
+			return &SurvivorError{box, true}
+		}
+	}
+	return ErrNoCircle
 }
 
 func (n *Node) judgeLoss(g *group, lost []ident.BoxID) error {
@@ -132,10 +142,7 @@ func (n *Node) left(g *group, lost []ident.BoxID) []ident.BoxID {
 func (n *Node) hasMost(ctx context.Context, rep *replica, others []ident.BoxID, first bool) error {
 	mine := rep.logEnd()
 	for _, box := range others {
-		var r stateReply
-		try, end := context.WithTimeout(ctx, attemptFor)
-		err := n.call(try, box, serviceState, stateCall{Shard: rep.shard, Log: true}, &r)
-		end()
+		r, err := n.askLog(ctx, box, rep.shard)
 		switch {
 		case err != nil:
 			return &SurvivorError{Box: box}
@@ -145,6 +152,25 @@ func (n *Node) hasMost(ctx context.Context, rep *replica, others []ident.BoxID, 
 		}
 	}
 	return nil
+}
+
+// askLog asks a box where its log ends. It has none while it is lost, or behind its count.
+func (n *Node) askLog(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
+	ctx, end := context.WithTimeout(ctx, attemptFor)
+	defer end()
+	err = n.call(ctx, box, serviceState, stateCall{Shard: shard, Log: true}, &r)
+	return r, err
+}
+
+// enoughVote reports whether this box and the others that are left are a majority without those that cannot vote.
+func (n *Node) enoughVote(ctx context.Context, rep *replica, others []ident.BoxID) bool {
+	able := map[ident.BoxID]bool{n.cfg.Box: !rep.behind()}
+	for _, box := range others {
+		r, err := n.askLog(ctx, box, rep.shard)
+		able[box] = err != nil || r.Have
+	}
+	m := rep.members.Load()
+	return !rep.apart() || m.heldByMajority(m.at(func(b ident.BoxID) bool { return able[b] }))
 }
 
 // logEnd is the last entry of a replica's log.

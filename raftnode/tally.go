@@ -28,6 +28,7 @@ type tallies struct {
 	peers   map[ident.BoxID]*tallyPeer
 	counts  map[ident.BoxID]map[ident.ShardID]count // the highest that each other box has told
 	unsaved bool                                    // counts has changed
+	awaited map[ident.BoxID]int                     // for so many more of its beats a box may take to tell what it remembers
 	behind  map[replicaName]Forgotten
 }
 
@@ -49,7 +50,7 @@ type tallyPeer struct {
 
 func newTallies(boot uint64) *tallies {
 	return &tallies{
-		boot: boot, seq: 1, atStart: map[ident.ShardID]count{}, own: map[ident.ShardID]ownRow{},
+		boot: boot, seq: 1, atStart: map[ident.ShardID]count{}, own: map[ident.ShardID]ownRow{}, awaited: map[ident.BoxID]int{},
 		peers: map[ident.BoxID]*tallyPeer{}, counts: map[ident.BoxID]map[ident.ShardID]count{}, behind: map[replicaName]Forgotten{},
 	}
 }
@@ -180,25 +181,42 @@ func (t *tallies) tell(to ident.BoxID) *tally {
 }
 
 // hear takes a beat, at any level: a disk may also have forgotten that the circle has risen.
-func (t *tallies) hear(from ident.BoxID, b beat) {
+// It reports whether there is news of this box's own counts.
+func (t *tallies) hear(from ident.BoxID, b beat) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, in := t.peer(from, b.Boot), b.Tally
 	if in == nil || in.For != t.boot {
-		return
+		left := t.awaited[from]
+		if left > 0 && b.Echo != 0 { // it hears this box
+			t.awaited[from]--
+		}
+		return left > 0 && t.awaited[from] == 0
 	}
 	p.got = max(p.got, min(in.Got, t.seq))
 	p.confirm = p.confirm || in.Seq != 0
-	t.compare(from, in.Yours)
-	if in.Seq <= p.heard {
-		return
+	news = t.compare(from, in.Yours) || t.awaited[from] > 0
+	delete(t.awaited, from)
+	if in.Seq > p.heard {
+		t.takeRows(from, p, in)
 	}
+	return news
+}
+
+// running reports whether the circle is of level 2, or was a beat ago.
+func (t *tallies) running() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.on
+}
+
+func (t *tallies) takeRows(from ident.BoxID, p *tallyPeer, in *tally) {
 	p.heard = in.Seq
 	if in.All || p.bytes == nil {
 		p.bytes = map[ident.ShardID]int64{}
 	}
 	for _, row := range in.Rows {
-		if t.keep(from, b.Boot, row.Count) {
+		if t.keep(from, p.boot, row.Count) {
 			row.sizeInto(p.bytes)
 		}
 	}

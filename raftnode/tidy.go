@@ -46,6 +46,7 @@ func (n *Node) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.Write
 		last[shard] = id
 		if err := n.tidy(ctx, shard, id); err != nil {
 			n.log.Debug("tidy", "shard", shard, "err", err)
+			delete(last, shard) // no floor passes a write that was not decided
 		} else {
 			stepped = true
 		}

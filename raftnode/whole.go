@@ -23,16 +23,16 @@ func (n *Node) owesChunks(box ident.BoxID, shard ident.ShardID) bool {
 	return !g.whole[g.mem.replicaOf(box)].whole()
 }
 
-// askWhole asks the replicas that are not known to be whole; of a shard that is
-// whole everywhere there is nothing to ask.
+// askWhole asks the replicas that are not known to be whole and alike; of a shard that is
+// so everywhere there is nothing to ask.
 func (g *group) askWhole() {
 	for id, box := range g.mem.boxes {
 		w, sending := g.whole[id], !g.sending[id].IsZero()
 		known := g.shard == ident.CircleShard || w.whole() && w.applied+matchSlack >= appliedIndex(g.rep.state) && g.brake.target == nil
-		if id == g.id || !g.n.beats.alive(box) || known && !sending {
+		if id == g.id || !g.n.beats.alive(box) || known && !sending && !g.toCompare(id) {
 			continue
 		}
-		q := askWhole{g.shard, id}
+		q := askWhole{Shard: g.shard, To: id, Sum: g.toCompare(id), Verdict: g.verdict(id)}
 		g.n.post(box, func(f *frame) { f.Ask = append(f.Ask, q) }, 32)
 	}
 }
@@ -43,13 +43,16 @@ func (n *Node) tellWhole(rep *replica) {
 	if g == nil || g.leads() || g.leaderBox() == "" {
 		return
 	}
-	g.answerWhole(g.leaderBox())
+	g.answerWhole(g.leaderBox(), false)
 }
 
-func (g *group) answerWhole(to ident.BoxID) {
+func (g *group) answerWhole(to ident.BoxID, withSum bool) {
 	t := tellWhole{Shard: g.shard, From: g.id, Busy: g.intake != noSnapshot, Applied: appliedIndex(g.rep.state)}
 	if g.rep.failure() == nil {
 		t.WholeTo = g.rep.debt.wholeTo(t.Applied) // Applied was read before: a later entry may add to the debt
+	}
+	if withSum {
+		t.Sum = g.sumAt(t.Applied)
 	}
 	g.n.post(to, func(f *frame) { f.Tell = append(f.Tell, t) }, 32)
 }
@@ -59,6 +62,7 @@ func (g *group) answerWhole(to ident.BoxID) {
 // answer to a message that was.
 func (g *group) hearWhole(t tellWhole) {
 	g.whole[t.From] = wholeness{min(t.WholeTo, t.Applied), t.Applied}
+	g.hearSum(t.From, t.Sum)
 	since, sending := g.sending[t.From]
 	pr, ok := g.rn.Status().Progress[uint64(t.From)]
 	if !sending || !ok || t.Busy {
@@ -73,5 +77,6 @@ func (g *group) hearWhole(t tellWhole) {
 func (n *Node) forgetWhole(box ident.BoxID) {
 	for _, g := range n.groups {
 		delete(g.whole, g.mem.replicaOf(box))
+		delete(g.like, g.mem.replicaOf(box))
 	}
 }

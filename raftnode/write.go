@@ -12,6 +12,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/exchange"
+	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/transport"
@@ -365,7 +366,7 @@ func (s *Space) offer(ctx context.Context, w catalog.Write) (result, error) {
 // log here, or in the journal: a crash does not hide it from readers at this box.
 func (s *Space) settled(life context.Context, p *pending, res result) {
 	rep := s.here()
-	lags := rep != nil && appliedIndex(rep.state) < res.write.Index
+	lags := rep != nil && (appliedIndex(rep.state) < res.write.Index || res.write.Index > 0 && s.lacks(p.write.ID))
 	era := s.eraNow()
 	if lags {
 		if err := s.keep(p); err != nil {
@@ -387,13 +388,24 @@ func (s *Space) settled(life context.Context, p *pending, res result) {
 	s.changed()
 	switch {
 	case !lags || !s.caughtUp(life, res.write.Index):
-	case s.eraNow() != era: // who decided it may be lost, before anybody here had it
+	case s.eraNow() != era || s.lacks(p.write.ID): // who decided it may be lost, before anybody here had it
 		s.offerAgain(p)
 	default:
 		s.mu.Lock()
 		s.drop(p)
 		s.mu.Unlock()
 	}
+}
+
+// lacks reports whether there is a state here that has not decided a write.
+func (s *Space) lacks(id catalog.WriteID) (lacks bool) {
+	if rep := s.here(); rep != nil {
+		_ = rep.state.View(func(r kv.Reader) error { // one that cannot be read is as good as none
+			lacks = !catalog.View{Reader: r}.Decided(id)
+			return nil
+		})
+	}
+	return lacks
 }
 
 // offerAgain has a write decided that was decided once: by its ID it counts once wherever it is known.
@@ -411,7 +423,7 @@ func (s *Space) offerAgain(p *pending) {
 }
 
 // caughtUp waits until the state here has an index, in this replica or one that
-// takes its place, or there is none any more; then readers ask others. False when
+// takes its place, or has been waited for long, or there is none any more; then readers ask others. False when
 // the Node ends first.
 func (s *Space) caughtUp(life context.Context, index uint64) bool {
 	for life.Err() == nil {
@@ -422,7 +434,9 @@ func (s *Space) caughtUp(life context.Context, index uint64) bool {
 			s.mu.Unlock()
 			return true
 		}
-		if rep.reach(life, index) == nil {
+		try, end := context.WithTimeout(life, offerFor)
+		err := rep.reach(try, index)
+		if end(); err == nil || errors.Is(try.Err(), context.DeadlineExceeded) && s.here() == rep { // the index may be a branch's
 			return true
 		}
 		if s.n.replica(s.id) != rep {

@@ -74,7 +74,7 @@ func (t *tally) keeping(id ident.ShardID, h HouseFacts, members []raftnode.Membe
 			continue
 		}
 		ok = true
-		if had := milli(past.copies[copyKey{id, m.Replica}].Had); had.After(k.Had) {
+		if had := milli(past.copies[copyKey{id, m.Replica}].Had); had.After(k.Had) && !t.provedShort(id, m.Box) {
 			k.Had = had
 		}
 		if k.Had.IsZero() {

@@ -50,6 +50,13 @@ const (
 	CodeLastRoom Code = "last-room"
 	CodeNoRoom   Code = "copies-no-room"
 
+	// Cards that forgot.
+	CodeCardBehind Code = "card-behind"
+	CodeCardLost   Code = "card-lost"
+	CodeCardForgot Code = "card-forgot"
+	CodeDiffers    Code = "copies-differ"
+	CodeDiffered   Code = "copies-differed"
+
 	// Boxes with an older redhen.
 	CodeOldBox    Code = "old-box"
 	CodeOldHere   Code = "old-here"
@@ -86,6 +93,7 @@ func dangers() []row {
 		{code: CodeLastCopy, weight: Danger, find: findLastCopy},
 		{code: CodeLastRoom, weight: Danger, find: findNoRoom(true)},
 		{code: CodeDiskFull, weight: Danger, find: findDisk(true)},
+		{code: CodeCardBehind, weight: Danger, find: findForgetting(func(c card) bool { return c.Behind })},
 		{code: CodeAlone, weight: Danger, find: findAlone},
 		{code: CodeApart, weight: Danger, find: findApart},
 	}
@@ -94,6 +102,8 @@ func dangers() []row {
 func cares() []row {
 	return []row{
 		{code: CodePicked, weight: Care, find: findParted(true)},
+		{code: CodeCardLost, weight: Care, find: findForgetting(func(c card) bool { return c.Nowhere })},
+		{code: CodeDiffers, weight: Care, find: findForgetting(func(c card) bool { return c.Branch })},
 		{code: CodeReturned, weight: Care, find: findReturned(false)},
 		{code: CodeOldHere, weight: Care, find: findOldHere},
 		{code: CodeOldReturn, weight: Care, find: findReturned(true)},
@@ -127,6 +137,8 @@ func cares() []row {
 func notes() []row {
 	return []row{
 		{code: CodeStolen, weight: Note, find: findStolen},
+		{code: CodeCardForgot, weight: Note, find: findForgetting(func(c card) bool { return c.Forgot && !c.Behind && !c.Nowhere })},
+		{code: CodeDiffered, weight: Note, find: findForgetting(func(c card) bool { return c.Parted && !c.Branch })},
 		{code: CodeSameHouse, weight: Note, find: findSameHouse},
 		{code: CodeOldJoiner, weight: Note, find: findOutdated(false)},
 		{code: CodeOldBox, weight: Note, find: findOldBoxes},

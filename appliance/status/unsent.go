@@ -40,7 +40,7 @@ func unsentLost(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.
 
 // Loses reports whether the fault has cost something, or may have.
 func (f Fault) Loses() bool {
-	return f.Code == CodeJournalDamaged || f.Code == CodeLogSalvaged || f.Code == CodeListLoss
+	return f.Code == CodeJournalDamaged || f.Code == CodeLogSalvaged || f.Code == CodeListLoss || f.Code == CodeCardLost
 }
 
 // BesideLoss returns what something says of losses as it is said beside these faults: where one of

@@ -113,19 +113,24 @@ func (t *txn) remember(out Outcome) {
 }
 
 // decidedBetween returns the keys of at most forgetSteps outcomes of one
-// incarnation from first on and below end, and the number that this reaches.
+// incarnation from first on and below end, and the number that this reaches. From level 2 on
+// it ends at a write that is not decided here: that was on a branch, and may yet come home.
 func (t *txn) decidedBetween(first, end WriteID) (keys [][]byte, reached uint64) {
-	stop := string(writeKey(tableOutcomes, end))
+	stop, next := string(writeKey(tableOutcomes, end)), max(first.Seq, 1)
 	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeKey(tableOutcomes, first)) {
-		if string(k) >= stop {
+		seq := binary.BigEndian.Uint64(k[len(k)-8:])
+		if string(k) >= stop || seq > next && !t.old() {
 			break
 		}
 		if len(keys) == forgetSteps {
-			return keys, binary.BigEndian.Uint64(k[len(k)-8:]) // the next write goes on
+			return keys, seq // the next write goes on
 		}
-		keys = append(keys, slices.Clone(k))
+		keys, next = append(keys, slices.Clone(k)), seq+1
 	}
-	return keys, end.Seq
+	if t.old() {
+		return keys, end.Seq
+	}
+	return keys, next
 }
 
 // at tells where an entry is, as the outcome of a write.

@@ -19,12 +19,15 @@ const maxLogin = 32
 // the one that brings it, whose settings come along. Where mine went on by itself, by a takeover or because it
 // alone decided all the time (alone), what it lacks was ended there; otherwise it may only not have heard of it.
 // The Replicas of spaces are the caller's to fill in. Invites, petitions, sealed values and the diary stay behind; boxes
-// that were admitted on the branch must be invited again. Members, owners, sites, links and ends come where both sides
+// that were admitted after a takeover must be invited again. Members, owners, sites, links and ends come where both sides
 // have level 2. Some commands wait for others: the caller asks again until nothing is left.
 func Branch(mine, theirs View, box ident.BoxID, alone bool) []Command {
 	wasAt, tookOver := takenOver(mine, theirs)
-	isAt, _ := takenOver(theirs, mine)
-	b := &branch{mine: mine, theirs: theirs, since: min(wasAt, isAt), alone: alone || tookOver}
+	isAt, taken := takenOver(theirs, mine)
+	b := &branch{mine: mine, theirs: theirs, box: box, since: min(wasAt, isAt), alone: alone || tookOver}
+	if f, forked := forkOf(mine, theirs); forked && !tookOver && !taken {
+		b.fork, b.alone = &f, true
+	}
 	shares := min(mine.Level(), theirs.Level()) >= 2
 	if shares {
 		for _, s := range theirs.Spaces() {
@@ -43,12 +46,20 @@ func Branch(mine, theirs View, box ident.BoxID, alone bool) []Command {
 	if b.alone {
 		b.settings(box)
 	}
+	if b.fork != nil && len(b.commands) == 0 { // a box comes after its keeper, and before its replicas
+		b.boxes()
+	}
+	if b.fork != nil && len(b.commands) == 0 {
+		b.numbers()
+	}
 	return b.commands
 }
 
 // branch is one comparison.
 type branch struct {
 	mine, theirs View
+	box          ident.BoxID
+	fork         *fork // nil unless they parted within an era
 	since        int64 // when they parted, Unix milliseconds
 	alone        bool  // mine went on by itself
 	commands     []Command
@@ -128,13 +139,14 @@ func (b *branch) secrets(a, t Account) {
 }
 
 func (b *branch) devices(a, t Account) {
+	made, ended := b.deviceTimes(a, t)
 	for _, d := range a.Devices {
-		if t.device(d.ID) < 0 && d.Created > b.since {
+		if t.device(d.ID) < 0 && d.Created > made {
 			b.add(Command{AddDevice: &AddDevice{Account: a.ID, Device: d}})
 		}
 	}
 	for _, d := range t.Devices {
-		if b.alone && a.device(d.ID) < 0 && d.Created <= b.since {
+		if a.device(d.ID) < 0 && d.Created <= ended {
 			b.add(Command{RemoveDevice: &RemoveDevice{Account: a.ID, Device: d.ID}})
 		}
 	}

@@ -166,7 +166,7 @@ func (f *Found) apply(t *txn) Code {
 
 func (a *Admit) apply(t *txn) Code {
 	body, err := a.Change.AdmitBody()
-	if err != nil || body.Inviter != t.cmd.By {
+	if err != nil || body.Inviter != t.cmd.By && (t.Level() < 2 || a.Account != nil) { // any box may bring a branch home
 		return Refused
 	}
 	if code := t.admitReads(body.Box, a.Reads); code != Done {

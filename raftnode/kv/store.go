@@ -46,6 +46,8 @@ type Store struct {
 	written atomic.Pointer[written]
 	second  second
 
+	trace trace
+
 	flushing sync.Mutex // one Flush at a time; taken before mu
 	sum      uint64     // of the records in the file; under flushing
 	lag      lag        // under flushing
@@ -98,6 +100,7 @@ func (s *Store) open() error {
 		return errors.Join(err, db.Close())
 	}
 	db.AllocSize = growth
+	s.trace.begin(at.index, sum)
 	s.db, s.applied, s.durable = db, at, at
 	s.file, s.sum, s.lag = file, sum, newLag(at, sum)
 	return nil
@@ -243,9 +246,12 @@ func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 		return fmt.Errorf("apply entry %d after entry %d", index, s.applied.index)
 	}
 	var written *Layer
+	var difference uint64
 	err := s.read(s.pending, func(r Reader) error {
 		written = NewLayer(r)
-		return fn(written)
+		err := fn(written)
+		difference = written.difference()
+		return err
 	})
 	if err != nil {
 		return err
@@ -255,6 +261,7 @@ func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 		return true
 	})
 	s.applied = position{index, term}
+	s.trace.add(index, difference)
 	return nil
 }
 

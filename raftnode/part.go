@@ -1,0 +1,153 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/kv"
+)
+
+// A replica whose state has parted from its leader's makes it a branch (branch.go), and goes on with the
+// leader's. It keeps its number, so that nobody has to decide anything: all others may have parted, too. It goes on in a
+// later term, in which nothing counts that it said before. Which side leads is all one, as each brings home what it has.
+
+// part has the group take part in nothing, until it has a state of a box that has applied at least an index.
+func (g *group) part(from ident.BoxID, term, atLeast uint64) {
+	if g.standing != placed && g.standing != unplaced {
+		return
+	}
+	n, rep := g.n, g.rep
+	n.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", appliedIndex(rep.state))
+	move(&g.standing, parted)
+	rep.publish(g)
+	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.theirsPath(g.shard)}
+	n.spawn(func(context.Context) {
+		err := n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state)
+		if err != nil {
+			n.log.Info("cannot compare yet", "shard", rep.shard, "err", err)
+			pause(rep.life, retryMax)
+		}
+		n.mail.put(func() {
+			switch {
+			case n.groupOf(rep) == nil:
+			case err == nil:
+				n.changeSides(rep, p)
+			default: // it is noticed again, or another one leads by now
+				move(&g.standing, placed)
+				g.touch()
+				n.circleNews()
+			}
+		})
+	})
+}
+
+// fetchStateOf brings a state from one box, however long its way takes.
+func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, path string) error {
+	var r stateReply
+	try, end := context.WithTimeout(ctx, callFor)
+	defer end()
+	if err := n.call(try, box, serviceState, q, &r); err != nil {
+		return err
+	}
+	if !r.Have {
+		return fmt.Errorf("not at %s", box.Short())
+	}
+	return n.exchange.FetchFile(ctx, box, r.Ref.Name, path, r.Ref.Size, r.Ref.Hash)
+}
+
+// changeSides puts the state that was fetched in the place of the one here; on the loop. A power cut before the note
+// leaves the replica as it was, one after it without its log.
+func (n *Node) changeSides(rep *replica, p place) {
+	n.endGroup(rep)
+	n.endWork(rep, func() error {
+		return inOrder(append([]func() error{func() error { return n.branchOff(rep) }, rep.noteLost}, n.anewSteps(rep, p)...))
+	}, func(err error) {
+		if err != nil { // the disk is full, perhaps
+			n.tryAgain(rep, err)
+			return
+		}
+		n.log.Info("goes on with the state of the others", "shard", rep.shard)
+		n.trouble(rep.shard, nil)
+		n.mended(rep.shard, mends{partings: 1})
+		n.replaceReplica(rep, rep.id)
+	})
+}
+
+// branchOff makes a branch of all that a replica has. That gets a number of its own: the replica may part again
+// before it is home. What only it has is in the journal first, so that readers here never miss it.
+func (n *Node) branchOff(rep *replica) error {
+	id := newNumberAfter(rep.id)
+	path, half := n.branchPath(rep.shard, id), n.theirsPath(rep.shard)+statedir.DotMine // a start removes the half
+	if err := n.lastWords(rep, id); err != nil {
+		return err
+	}
+	if _, err := rep.state.Copy(half); err != nil {
+		return err
+	}
+	if err := onefile.Rename(half, path); err != nil {
+		return err
+	}
+	return n.openBranch(path)
+}
+
+// lastWords brings a state to the end of its log, and puts into the journal what the fetched one lacks.
+func (n *Node) lastWords(rep *replica, branch ident.ReplicaID) error {
+	err := n.keepOwn(rep.shard)
+	if err == nil && rep.logGoesOn() {
+		err = rep.applyTail()
+	}
+	if err = errors.Join(err, rep.state.Flush()); err != nil || rep.shard == ident.CircleShard {
+		return err
+	}
+	return n.withTheirs(rep.shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, branch, theirs) })
+}
+
+// parted reports whether the state here is about to become a branch.
+func (r *replica) parted() bool {
+	v := r.seen.Load()
+	return v != nil && v.parted
+}
+
+// offerDropped offers the writes again that raft is about to take out of the log here. It believes that
+// nobody was answered; but their leader may have been, by this box, and have forgotten. They count once.
+func (g *group) offerDropped(m *pb.Message) {
+	from := appliedIndex(g.rep.state) + 1
+	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
+		if len(entries) == 0 {
+			return
+		}
+		from = entries[0].GetIndex()
+	}
+	var ws []catalog.Write
+	_ = g.rep.entriesFrom(from, func(e *pb.Entry) error { // what cannot be read, its author may have
+		if w, ok := writeOf(e); ok && w.Op.Kind != catalog.Tidy {
+			ws = append(ws, w)
+		}
+		return nil
+	})
+	if len(ws) > 0 {
+		g.n.spawn(func(context.Context) { g.n.Space(g.shard).offerFound(ws) })
+	}
+}
+
+// offerFound offers writes that nobody here has seen or waits for, as far as their bytes are here.
+func (s *Space) offerFound(ws []catalog.Write) {
+	known := s.waiting()
+	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return known[w.ID] || !s.n.hasBytes(w.Op.Content) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, w := range ws {
+		p := newPending(w, false)
+		p.insists = true
+		s.pending = append(s.pending, p)
+		s.n.spawn(func(ctx context.Context) { s.send(ctx, p) })
+	}
+}
