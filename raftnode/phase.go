@@ -21,7 +21,8 @@ const (
 	ended     phase = "ended"     // the Node does not hold it any more
 )
 
-func (p phase) next() []phase {
+// Next lists where one step may lead.
+func (p phase) Next() []phase {
 	return map[phase][]phase{
 		opened:    {stateless, logless, running},
 		stateless: {logless, ending, ended},
@@ -47,7 +48,8 @@ const (
 	outgoing standing = "outgoing" // the shard goes on without it: it becomes a branch (aside.go)
 )
 
-func (s standing) next() []standing {
+// Next lists where one step may lead.
+func (s standing) Next() []standing {
 	return map[standing][]standing{
 		placed:   {offering, unplaced, parted, outgoing},
 		offering: {placed, outgoing},
@@ -67,7 +69,8 @@ const (
 	installing intake = "installing" // it is being put in place; what raft gives to the log waits
 )
 
-func (i intake) next() []intake {
+// Next lists where one step may lead.
+func (i intake) Next() []intake {
 	return map[intake][]intake{
 		noSnapshot: {fetching, installing},
 		fetching:   {noSnapshot},
@@ -78,9 +81,9 @@ func (i intake) next() []intake {
 // move takes one step. It panics at one that the table does not have.
 func move[S interface {
 	~string
-	next() []S
+	Next() []S
 }](now *S, to S) {
-	if *now != to && !slices.Contains((*now).next(), to) {
+	if *now != to && !slices.Contains((*now).Next(), to) {
 		panic(fmt.Sprintf("raftnode: no way from %T %q to %q", to, *now, to))
 	}
 	*now = to

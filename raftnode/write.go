@@ -389,6 +389,7 @@ func (s *Space) settled(life context.Context, p *pending, res result) {
 	switch {
 	case !lags || !s.caughtUp(life, res.write.Index):
 	case s.eraNow() != era || s.lacks(p.write.ID): // who decided it may be lost, before anybody here had it
+		pause(life, retryMin)
 		s.offerAgain(p)
 	default:
 		s.mu.Lock()
