@@ -64,8 +64,8 @@ func (n *Node) wayToGo() (w way, ok bool) {
 		err = wire.Unmarshal(b, &w)
 	}
 	n.dropDamagedTheirs()
-	old := &replica{path: n.statePath(ident.CircleShard, w.Old)}
-	ok = err == nil && (fileThere(old.path) || fileThere(branchPath(old))) && n.theirsCount(w.New)
+	old := fileThere(n.statePath(ident.CircleShard, w.Old)) || fileThere(n.branchPath(ident.CircleShard, w.Old))
+	ok = err == nil && old && n.theirsCount(w.New)
 	if !ok {
 		n.log.Warn("note of the way is not followed", "err", err)
 	}
