@@ -257,7 +257,7 @@ func (n *Node) openMissingSpaces() error {
 		id := numberOf(p, n.cfg.Box)
 		last, _ := n.cfg.Log.Shard(shard).LastIndex()
 		used := n.usedNumber(shard)
-		if n.replicas[shard] != nil || id == 0 || last == 0 || used != 0 && used != id || fileThere(branchPath(&replica{path: n.statePath(shard, id)})) {
+		if n.replicas[shard] != nil || id == 0 || last == 0 || used != 0 && used != id || fileThere(n.branchPath(shard, id)) {
 			continue
 		}
 		if err := n.openMissing(shard, id); err != nil {
