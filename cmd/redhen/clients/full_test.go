@@ -69,8 +69,8 @@ func isFull(err error) bool {
 	return ok && e.Err == syscall.ENOSPC
 }
 
-// TestAFullDisk has rclone fill a box's small disk: the program and the person are
-// told, the box goes on for itself and the others notice nothing; on a disk without
+// TestAFullDisk has rclone fill a box's small disk: the rest passes on to the houses
+// with room, the person is told, and what fits nowhere is refused; on a disk without
 // a single byte left it still shows its pages, and starts again; with a larger disk
 // everything goes on, and nothing that was answered is lost.
 func TestAFullDisk(t *testing.T) {
@@ -78,6 +78,8 @@ func TestAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	small := filepath.Join(dir, "box-1")
 	resize := smallDisk(t, small, 176)
+	smallDisk(t, filepath.Join(dir, "box-2"), 1024)
+	smallDisk(t, filepath.Join(dir, "box-3"), 1024)
 	c := newBoxes(t, dir, 3)
 	c.found()
 	c.awaitSafe(0)
@@ -100,10 +102,9 @@ func TestAFullDisk(t *testing.T) {
 	copyAll := []string{"copy", "-v", "--retries", "1", "--low-level-retries", "1", "--transfers", "2", source, "box:films"}
 	out, err := rclone(slices.Clone(copyAll)...)
 	confirmed := regexp.MustCompile(`(?m)(film \d+\.mkv): Copied`).FindAllStringSubmatch(out, -1)
-	if err == nil || !strings.Contains(out, "507") || len(confirmed) == 0 || len(confirmed) == files {
-		t.Fatalf("rclone filled the disk with %d of %d files: %v\n%s", len(confirmed), files, err, child.LastLines(out, 25))
+	if err != nil || len(confirmed) != files {
+		t.Fatalf("rclone saved %d of %d files: %v\n%s", len(confirmed), files, err, child.LastLines(out, 25))
 	}
-	t.Logf("rclone: %d of %d files, then: %s", len(confirmed), files, firstLine(out, "507"))
 	intact := func(at int) {
 		t.Helper()
 		for _, m := range confirmed {
@@ -113,29 +114,29 @@ func TestAFullDisk(t *testing.T) {
 	intact(0)
 	intact(1)
 
-	refusal := func(size int64) {
+	refusal := func() {
 		t.Helper()
-		a, err := c.dav(c.ctx, 0, http.MethodPut, "refused.bin", drawn(9, size))
+		a, err := c.dav(c.ctx, 0, http.MethodPut, "refused.bin", drawn(9, 100_000), "X-Expected-Entity-Length", fmt.Sprint(int64(10e9)))
 		if err != nil || a.code != http.StatusInsufficientStorage || !strings.Contains(a.said, "There is no room left for this. Nothing was changed or lost.") {
-			t.Errorf("%d bytes on the full disk: %v, %v", size, a, err)
+			t.Errorf("what fits nowhere: %v, %v", a, err)
 		}
 		c.await(0, "the disk is full", func(r status.Report) bool {
 			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
 		})
 		said := c.says(0)
-		if !strings.Contains(said, "The disk of hen is full") || !strings.Contains(said, "only if it still fits or room can be made for it.") {
+		if !strings.Contains(said, "The disk of hen is full") || !strings.Contains(said, "if enough other houses have room for it") {
 			t.Errorf("redhen status says:\n%s", said)
 		}
 		if r := c.report(0); !strings.Contains(r.Sentence, "This house is full.") {
 			t.Errorf("says only: %s", r.Sentence)
 		}
 	}
-	refusal(20 << 20)
+	refusal()
 	t.Logf("redhen status says:\n%s", c.says(0))
 	c.putSafe(1, "at another house.bin", 100, 2<<20)
 
 	foreign := fillDisk(t, small)
-	refusal(10)
+	refusal()
 	others := map[string]sum{}
 	for i := range 30 {
 		name := fmt.Sprintf("while full %02d.bin", i)
@@ -144,7 +145,7 @@ func TestAFullDisk(t *testing.T) {
 	intact(0)
 	c.boxes[0].Kill()
 	c.start(0)
-	refusal(10)
+	refusal()
 	intact(0)
 
 	if err := os.Remove(foreign); err != nil {
@@ -167,14 +168,4 @@ func TestAFullDisk(t *testing.T) {
 			c.want(i, name, s)
 		}
 	}
-}
-
-// firstLine is the first line of a text that has a word in it.
-func firstLine(text, word string) string {
-	for line := range strings.Lines(text) {
-		if strings.Contains(line, word) {
-			return strings.TrimSpace(line)
-		}
-	}
-	return ""
 }
