@@ -33,7 +33,7 @@ func logIn(ctx context.Context, box *child.Box) (*http.Cookie, error) {
 		return nil, fmt.Errorf("log in at %s: %w", box.URL(), err)
 	}
 	resp.Body.Close()
-	if cookies := resp.Cookies(); resp.StatusCode == http.StatusSeeOther && len(cookies) == 1 {
+	if cookies := resp.Cookies(); resp.StatusCode == http.StatusSeeOther && len(cookies) > 0 { // the session comes first
 		return cookies[0], nil
 	}
 	return nil, fmt.Errorf("log in at %s: the page answers %s", box.URL(), resp.Status)
