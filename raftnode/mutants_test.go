@@ -146,7 +146,7 @@ var mutants = []mutant{{
 	before: "	if m.GetTo() != uint64(g.id) {\n",
 	after:  "	if mistaken(NAME) {\n		m.To = proto.Uint64(uint64(g.id))\n	}\n	if m.GetTo() != uint64(g.id) {\n",
 }, {
-	name: "believe whoever has committed more", story: "TestRandomCards", file: "compare.go",
+	name: "believe whoever has committed more", story: "TestWhatAnOldCardPartedComesHome", file: "compare.go",
 	before: "	if m.GetTerm() < st.GetTerm() ||",
 	after:  "	if mistaken(NAME) || m.GetTerm() < st.GetTerm() ||",
 }, {
