@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -204,18 +203,9 @@ func (n *Node) fetchState(ctx context.Context, rep *replica, path string) (uint6
 	}
 	last := errors.New("no other house holds it")
 	for _, box := range n.sortedByRTT(n.keepersOf(rep.shard)) {
-		var r stateReply
-		try, end := context.WithTimeout(ctx, callFor)
-		err := n.call(try, box, serviceState, stateCall{Shard: rep.shard, AtLeast: first - 1}, &r)
-		end()
-		if err == nil && !r.Have {
-			err = fmt.Errorf("not at %s", box.Short())
-		}
+		index, err := n.fetchStateOf(ctx, box, stateCall{Shard: rep.shard, AtLeast: first - 1}, path)
 		if err == nil {
-			err = n.exchange.FetchFile(ctx, box, r.Ref.Name, path, r.Ref.Size, r.Ref.Hash)
-		}
-		if err == nil {
-			return r.Index, nil
+			return index, nil
 		}
 		last = err
 	}

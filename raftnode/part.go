@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -30,7 +29,7 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 	rep.publish(g)
 	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.theirsPath(g.shard)}
 	n.spawn(func(context.Context) {
-		err := n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state)
+		_, err := n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state)
 		if err != nil {
 			n.log.Info("cannot compare yet", "shard", rep.shard, "err", err)
 			pause(rep.life, retryMax)
@@ -47,20 +46,6 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 			}
 		})
 	})
-}
-
-// fetchStateOf brings a state from one box, however long its way takes.
-func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, path string) error {
-	var r stateReply
-	try, end := context.WithTimeout(ctx, callFor)
-	defer end()
-	if err := n.call(try, box, serviceState, q, &r); err != nil {
-		return err
-	}
-	if !r.Have {
-		return fmt.Errorf("not at %s", box.Short())
-	}
-	return n.exchange.FetchFile(ctx, box, r.Ref.Name, path, r.Ref.Size, r.Ref.Hash)
 }
 
 // changeSides puts the state that was fetched in the place of the one here; on the loop. A power cut before the note

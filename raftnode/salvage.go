@@ -61,12 +61,8 @@ func (n *Node) applyReadable(rep *replica) (rest []catalog.Write, err error) {
 
 // ownWrite returns the write of an entry, if it is one. What it built on may be lost: it waits for nothing.
 func (n *Node) ownWrite(e *pb.Entry) []catalog.Write {
-	body, err := decodeEntry(e.GetData())
-	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != entryWrite {
-		return nil
-	}
-	w, err := catalog.DecodeWrite(body.Body)
-	if err != nil {
+	w, ok := writeOf(e)
+	if !ok {
 		return nil
 	}
 	w.After, w.Floor = nil, 0

@@ -100,14 +100,22 @@ func (n *Node) fetchCopyOf(ctx context.Context, shard ident.ShardID, box ident.B
 		}
 		atLeast = r.Placement.Version
 	}
+	_, err := n.fetchStateOf(ctx, box, stateCall{Shard: shard, AtLeast: atLeast}, n.theirsPath(shard))
+	return err
+}
+
+// fetchStateOf brings a state from one box, for as long as ctx allows, and returns its index.
+func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, path string) (uint64, error) {
 	var r stateReply
-	if err := n.call(ctx, box, serviceState, stateCall{Shard: shard, AtLeast: atLeast}, &r); err != nil {
-		return err
+	try, end := context.WithTimeout(ctx, callFor)
+	defer end()
+	if err := n.call(try, box, serviceState, q, &r); err != nil {
+		return 0, err
 	}
 	if !r.Have {
-		return fmt.Errorf("not at %s", box.Short())
+		return 0, fmt.Errorf("not at %s", box.Short())
 	}
-	return n.exchange.FetchFile(ctx, box, r.Ref.Name, n.theirsPath(shard), r.Ref.Size, r.Ref.Hash)
+	return r.Index, n.exchange.FetchFile(ctx, box, r.Ref.Name, path, r.Ref.Size, r.Ref.Hash)
 }
 
 // namesOnDisk names the houses as those do who go on.
