@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -75,6 +76,7 @@ type world struct {
 	rng    *rand.Rand // of the faults
 	hist   history
 	levels levels
+	first  atomic.Pointer[finding]
 
 	people sync.WaitGroup
 	stop   chan struct{}
@@ -140,9 +142,25 @@ func (w *world) goHome() {
 func (w *world) end() {
 	w.goHome()
 	w.c.Close()
-	if w.Failed() {
+	if f := w.first.Load(); f != nil {
+		w.c.Said.DumpBefore(w.T, 150, f.at)
+		w.Log("and then:", f.what)
+	} else if w.Failed() {
 		w.c.Said.Dump(w.T, 150)
 	}
+}
+
+// finding is a broken promise.
+type finding struct {
+	at   time.Time
+	what string
+}
+
+// Errorf fails the run, which goes on. At its end it tells what led to the first failure.
+func (w *world) Errorf(format string, args ...any) {
+	w.Helper()
+	w.first.CompareAndSwap(nil, &finding{time.Now(), fmt.Sprintf(format, args...)})
+	w.T.Errorf(format, args...)
 }
 
 func newWorld(t *testing.T, ctx context.Context, seed uint64, draws *rand.PCG) *world {

@@ -43,10 +43,13 @@ func (s *Said) Forget() {
 }
 
 // Dump writes the last n lines of info and above into a test's log.
-func (s *Said) Dump(t testing.TB, n int) {
+func (s *Said) Dump(t testing.TB, n int) { s.DumpBefore(t, n, time.Now()) }
+
+// DumpBefore is Dump of what was said up to a moment.
+func (s *Said) DumpBefore(t testing.TB, n int, end time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	news := slices.DeleteFunc(slices.Clone(s.lines), func(l Line) bool { return l.Level < slog.LevelInfo })
+	news := slices.DeleteFunc(slices.Clone(s.lines), func(l Line) bool { return l.Level < slog.LevelInfo || l.At.After(end) })
 	for _, l := range news[max(0, len(news)-n):] {
 		t.Logf("%s %s: %s %s", l.At.Format("15:04:05.000"), l.Box, l.Message, l.Attrs)
 	}
