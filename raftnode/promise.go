@@ -150,35 +150,36 @@ func (s *Space) binds(p *pending) bool {
 // forJournal returns writes as the journal keeps them.
 func (s *Space) forJournal(fresh []*pending) []catalog.Write {
 	level := s.level()
-	refused := s.refusedHere(fresh)
+	foreseen := s.foresee(fresh)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ws := make([]catalog.Write, len(fresh))
 	for i, p := range fresh {
 		w := p.write
 		if p.status != 0 {
-			refused[i] = p.status.Refused()
+			foreseen[i] = p.status
 		}
-		w.Promised = p.promised || !refused[i] && !p.insists
+		if p.refusal = 0; foreseen[i].Refused() && !p.promised {
+			p.refusal = foreseen[i]
+		}
+		w.Promised = p.promised || p.refusal == 0 && !p.insists
 		ws[i] = w.For(level)
 	}
 	return ws
 }
 
-// refusedHere tells of each write whether the state that readers see here would refuse it.
-func (s *Space) refusedHere(ps []*pending) []bool {
-	refused := make([]bool, len(ps))
-	rep := s.serving()
-	if rep == nil {
-		return refused
+// foresee tells of each write what the state that readers see here would make of it; zero where that cannot be read.
+func (s *Space) foresee(ps []*pending) []catalog.Status {
+	foreseen := make([]catalog.Status, len(ps))
+	if rep := s.serving(); rep != nil {
+		_ = s.view(rep, func(v catalog.View) error {
+			layer := kv.NewLayer(v.Reader)
+			for i, p := range ps {
+				out, _ := catalog.Apply(layer, 0, p.write, nil)
+				foreseen[i] = out.Status
+			}
+			return nil
+		})
 	}
-	_ = s.view(rep, func(v catalog.View) error { // what cannot be read refuses nothing
-		layer := kv.NewLayer(v.Reader)
-		for i, p := range ps {
-			out, err := catalog.Apply(layer, 0, p.write, nil)
-			refused[i] = err == nil && out.Status.Refused()
-		}
-		return nil
-	})
-	return refused
+	return foreseen
 }

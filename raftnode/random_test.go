@@ -303,7 +303,7 @@ func (w *world) audit(ctx context.Context, b *raftnodetest.Box) {
 		if i < 0 {
 			return
 		}
-		if w.withoutLogAt(ctx, n) { // it shows what its state has, until it has heard from the others
+		if w.withoutLogAt(ctx, b, n) { // it shows what its state has, until it has heard from the others
 			return
 		}
 		if try == 5 { // moved between one look and the next, perhaps; not five times
@@ -314,11 +314,13 @@ func (w *world) audit(ctx context.Context, b *raftnodetest.Box) {
 	}
 }
 
-// withoutLogAt reports whether a box has lost the log of the space, and not found its place yet.
-func (w *world) withoutLogAt(ctx context.Context, n *raftnode.Node) bool {
+// withoutLogAt reports whether a box has lost the log of the space, and has not caught up with the entry that gives it a new place.
+func (w *world) withoutLogAt(ctx context.Context, b *raftnodetest.Box, n *raftnode.Node) bool {
 	st, err := n.Status(ctx)
+	renumbered := len(w.c.Said.Of(b.Name, "replica begins anew")) > 0
 	return err != nil || slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
-		return sh.Shard == w.space && sh.Failed == raftnode.ErrLogLost.Error()
+		formerly := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.Replica < sh.Replica })
+		return sh.Shard == w.space && (sh.Failed == raftnode.ErrLogLost.Error() || renumbered && formerly)
 	})
 }
 

@@ -43,6 +43,7 @@ type pending struct {
 	insists  bool // nobody is answered with yes before it is decided
 	promised bool
 	status   catalog.Status // as it was decided; zero before
+	refusal  catalog.Status // that was foreseen when it went to the journal, which then promises nothing
 }
 
 // newPending takes up a write. A journal of level 1 does not say what it has promised: all, then.
@@ -122,18 +123,21 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 }
 
 // tentative is the outcome as this house alone can know it: what the write does
-// to the state here.
+// to the state here. It is no yes unless the journal has promised one.
 func (s *Space) tentative(p *pending, out catalog.Outcome) catalog.Outcome {
-	rep := s.serving()
-	if rep == nil {
-		return out
+	if rep := s.serving(); rep != nil {
+		_ = s.view(rep, func(v catalog.View) error { // the write is kept, whatever can be read now
+			if here, ok := v.Outcome(p.write.ID); ok {
+				out = here
+			}
+			return nil
+		})
 	}
-	_ = s.view(rep, func(v catalog.View) error { // the write is kept, whatever can be read now
-		if here, ok := v.Outcome(p.write.ID); ok {
-			out = here
-		}
-		return nil
-	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p.refusal != 0 && p.status == 0 && !out.Status.Refused() {
+		return catalog.Outcome{Status: p.refusal}
+	}
 	return out
 }
 
