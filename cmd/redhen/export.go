@@ -161,11 +161,14 @@ func (e *export) file(ctx context.Context, f api.Entry, into *target) (err error
 	return err
 }
 
-// place has something made under its name, mended; where the disk refuses that, or takes it
-// for another one, under a plain name.
+// place has something made under its name; where the disk refuses that, or takes it
+// for another one, under a mended name, or else a plain one.
 func (e *export) place(f api.Entry, into *target, create func(at string) error) (at string, err error) {
-	for _, name := range []string{f.Name, parcel.Plain(f.Name)} {
-		at, err = filepath.Join(into.path, into.Free(name)), syscall.EEXIST
+	for try, name := range []string{f.Name, f.Name, parcel.Plain(f.Name)} {
+		if try > 0 {
+			name = into.Free(name)
+		}
+		at, err = filepath.Join(into.path, name), syscall.EEXIST
 		if _, absent := e.root.Lstat(at); absent != nil {
 			err = create(at)
 		}
@@ -201,7 +204,7 @@ func (e *export) miss(f api.Entry, err error) {
 func (e *export) report(dir string) string {
 	said := fmt.Sprintf("%s in %s are in %s.", plural(e.files, "file"), plural(e.folders, "folder"), dir)
 	if len(e.renamed) > 0 {
-		said += "\nUnder another name, since not every computer takes the right one:\n  " + strings.Join(e.renamed, "\n  ")
+		said += "\nUnder another name, since the right one does not work here:\n  " + strings.Join(e.renamed, "\n  ")
 	}
 	if len(e.missing) > 0 {
 		said += fmt.Sprintf("\nMissing:\n  %s\nThe export is not complete: %d missing, named above. All that it has is whole, and the circle's files are untouched. Keep it, and export again later into another folder.",

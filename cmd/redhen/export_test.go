@@ -15,6 +15,7 @@ import (
 
 func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
 	state, out := t.TempDir(), t.TempDir()
+	long := strings.Repeat("x", 256) // the only one that this disk refuses
 	l, err := api.Listen(state)
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +24,7 @@ func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
 		switch r.FormValue("path") {
 		case "/":
 			var list []api.Entry
-			for _, name := range []string{"half", "folder", `..\x`, "whole"} {
+			for _, name := range []string{"half", "folder", "12:30?", "aux.c", "Whole", "whole", long} {
 				list = append(list, api.Entry{Path: "/" + name, Name: name, Dir: name == "folder"})
 			}
 			json.NewEncoder(w).Encode(list)
@@ -50,7 +51,7 @@ func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
 		}
 	})
 	there, err := os.ReadDir(out)
-	if !slices.EqualFunc(there, []string{"___x", "whole"}, func(f os.DirEntry, name string) bool { return f.Name() == name }) {
+	if !slices.EqualFunc(there, []string{"12:30?", "Whole", "aux.c", "whole", long[:255]}, func(f os.DirEntry, name string) bool { return f.Name() == name }) {
 		t.Errorf("written: %v, %v", there, err)
 	}
 }
