@@ -42,3 +42,13 @@ func FuzzABadByteCostsOneEntry(f *testing.F) {
 		}
 	})
 }
+
+// Rule: who has a cookie that was logged out cannot have all boxes write with it.
+func TestALogoutCountsOnce(t *testing.T) {
+	b := Open(Config{})
+	b.End(t.Context(), "ada", 1, time.Unix(5, 0))
+	first := b.list()
+	if b.End(t.Context(), "ada", 1, time.Unix(6, 0)); len(first) != 1 || !slices.Equal(b.list(), first) {
+		t.Errorf("got %v, then %v", first, b.list())
+	}
+}

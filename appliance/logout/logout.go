@@ -89,7 +89,13 @@ func (b *Book) Ended(v directory.View, account ident.AccountID, session uint32, 
 // End ends a session, whose number is not zero, at this box. It reports whether the circle
 // knows it, too; if not, Run sees to that.
 func (b *Book) End(ctx context.Context, account ident.AccountID, session uint32, now time.Time) (everywhere bool) {
-	b.change(func(own list) list { return own.with(list{newEntry(account, session, now)}) })
+	ended := newEntry(account, session, now)
+	b.change(func(own list) list {
+		if slices.ContainsFunc(own, func(e entry) bool { return e.whose == ended.whose }) {
+			return own
+		}
+		return own.with(list{ended})
+	})
 	if b.cfg.Node == nil {
 		return true
 	}
