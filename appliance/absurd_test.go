@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/account"
+	"redhen/appliance/passkey"
 	"redhen/appliance/web/page"
 	"redhen/raftnode/catalog"
 )
@@ -58,6 +60,7 @@ type walker struct {
 	t     *testing.T
 	door  http.Handler
 	token string
+	at    string // scheme and host
 }
 
 var wildcard = regexp.MustCompile(`\{[a-z.]+\}`)
@@ -67,8 +70,8 @@ func (w walker) send(route, value, body string, header ...string) *httptest.Resp
 	ctx, done := context.WithTimeout(w.t.Context(), 2*time.Second)
 	defer done()
 	method, target, _ := strings.Cut(wildcard.ReplaceAllLiteralString(strings.ReplaceAll(route, "{$}", ""), url.PathEscape(value)), " ")
-	r := httptest.NewRequestWithContext(ctx, method, "http://localhost"+target, strings.NewReader(body))
-	for h := range slices.Chunk(append(header, "Origin", "http://localhost", "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"), 2) {
+	r := httptest.NewRequestWithContext(ctx, method, w.at+target, strings.NewReader(body))
+	for h := range slices.Chunk(append(header, "Origin", w.at, "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"), 2) {
 		r.Header.Set(h[0], h[1])
 	}
 	r.AddCookie(&http.Cookie{Name: page.SessionCookie, Value: w.token})
@@ -91,13 +94,42 @@ func TestNoAbsurdValueIsAFaultOfTheBox(t *testing.T) {
 	if code, _, _ := b.do(t, "PUT", "/dav/anna/a.txt", password, strings.NewReader("a")); err != nil || code != http.StatusCreated {
 		t.Fatal(code, err)
 	}
-	public := walker{t, b.publicDoors(t.Context()), token}
+	public := walker{t, b.publicDoors(t.Context()), token, "http://localhost"}
 	public.webDAV(absurd(b))
 	public.pages(absurd(b))
 	if code := public.send("GET /get/anna/a.txt", "", "").Code; code != http.StatusOK {
 		t.Errorf("the walk lost its session or its file on the way: %d", code)
 	}
-	walker{t: t, door: b.localDoor()}.api(absurd(b))
+	walker{t, passkeyDoor(t, b), token, "https://localhost"}.passkeys(absurd(b))
+	walker{t: t, door: b.localDoor(), at: public.at}.api(absurd(b))
+}
+
+// passkeyDoor is that of a box whose public name is localhost.
+func passkeyDoor(t *testing.T, b *box) http.Handler {
+	cfg := b.passkeys()
+	cfg.Party = func() (account.Party, bool) {
+		return account.Party{Name: "localhost", Circle: "Hens", Origins: []string{"https://localhost"}}, true
+	}
+	door, err := passkey.New(cfg)
+	must(t, err)
+	return door
+}
+
+// passkeys gives absurd answers to real questions.
+func (w walker) passkeys(values []string) {
+	routes := inSource(w.t, "passkey", routePattern)
+	for _, question := range []string{"POST /passkey/ask", "POST /passkey/register"} {
+		asked, _, ok := strings.Cut(w.send(question, "", "").Header().Get("Set-Cookie"), ";")
+		if !ok {
+			w.t.Fatalf("%s asks nothing", question)
+		}
+		for _, v := range append(values, strings.Repeat("ab", 2000)) {
+			for _, route := range routes {
+				answer := fmt.Sprintf(`{"type":"public-key","id":%[1]q,"rawId":%[1]q,"response":{"clientDataJSON":%[1]q}}`, v)
+				w.send(route+"?id={v}&name={v}&to={v}", v, answer, "Cookie", asked)
+			}
+		}
+	}
 }
 
 func (w walker) pages(values []string) {
