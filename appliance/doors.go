@@ -64,6 +64,9 @@ func (a *Appliance) openDoors() (err error) {
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
 	}
+	if a.keyless {
+		cfg.OnlyShows = a.Stuck
+	}
 	if a.disks != nil {
 		cfg.Found = a.disks
 	}

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/firstboot"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
+	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
 	"redhen/appliance/web/care"
@@ -207,6 +208,8 @@ type Config struct {
 
 	// Proof guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
 	Proof Claim
+	// OnlyShows says why the box does nothing but show its files; nil: it does all.
+	OnlyShows func() stuck.Reason
 	// Start is what the card asks for; nil: there is no card.
 	Start Start
 
@@ -289,6 +292,7 @@ func New(cfg Config) (*Server, error) {
 	var err error
 	s.site, err = page.New(page.Config{
 		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Languages: words.All(),
+		OnlyShows: cfg.OnlyShows,
 	}, templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
 	if err != nil {
 		return nil, err

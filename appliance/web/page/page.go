@@ -23,6 +23,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/space"
+	"redhen/appliance/stuck"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -33,7 +34,7 @@ var embedded embed.FS
 
 type readCloser = io.ReadCloser
 
-// Config is what the pages stand on; all fields are needed.
+// Config is what the pages stand on; all fields but the last are needed.
 type Config struct {
 	Box    ident.BoxID
 	Circle interface {
@@ -47,6 +48,8 @@ type Config struct {
 	Now     func() time.Time
 	// Languages are those that a browser may choose from, the first for all others.
 	Languages []*words.Words
+	// OnlyShows says why the box does nothing but show its files; nil: it does all. Templates ask by "works".
+	OnlyShows func() stuck.Reason
 }
 
 // Site makes pages. It is safe for concurrent use.
@@ -178,6 +181,7 @@ func (s *Site) funcs(w *words.Words) template.FuncMap {
 		"field":   func(f *Form, name string, options ...string) (Field, error) { return field(w, f, name, options...) },
 		"bytes":   w.Bytes,
 		"lead":    lead,
+		"works":   func() bool { return s.OnlyShows == nil },
 		"asset": func(name string) (string, error) {
 			if s.assets[name] == nil {
 				return "", fmt.Errorf("no asset %q", name)
@@ -211,6 +215,10 @@ func (q *Request) Show(name string, p Page) error {
 		}
 	} else {
 		p.Others = q.OtherLanguages()
+	}
+	if q.OnlyShows != nil {
+		why := q.OnlyShows()
+		p.Note = &Note{Bad: true, Text: why.Head(q.Words), Lines: []string{why.Fault(q.Words).What}, Link: "/", LinkText: q.Say("nothing.link")}
 	}
 	if p.Form.Failed() {
 		if err := q.placeWrongs(name, &p); err != nil {
