@@ -66,8 +66,8 @@ func finishAnew(dir string, log *slog.Logger) error {
 		log.Warn("note to begin anew is not for this box", "err", onefile.Remove(note))
 		return nil
 	}
-	for _, name := range statedir.OfCircle.Tops() {
-		if err := removeAll(filepath.Join(dir, name)); err != nil {
+	for _, name := range oldLife(dir) {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("begin anew: %w", err)
 		}
 	}
@@ -85,18 +85,16 @@ func finishAnew(dir string, log *slog.Logger) error {
 	return nil
 }
 
-// removeAll removes what a pattern names, and what an unfinished write has left of it.
-func removeAll(pattern string) error {
-	found, err := filepath.Glob(pattern)
-	if err != nil {
-		return err
-	}
-	for _, path := range append(found, pattern+statedir.DotNew) {
-		if err := os.RemoveAll(path); err != nil {
-			return err
+// oldLife returns the names in a state directory of what the box has from its circle, the keys first.
+func oldLife(dir string) (names []string) {
+	for _, pattern := range statedir.OfCircle.Tops() {
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails for a bad pattern alone
+		names = append(names, found...)
+		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.DotNew)); err == nil {
+			names = append(names, pattern+statedir.DotNew) // a spare would bring its note back
 		}
 	}
-	return nil
+	return names
 }
 
 // forgetCard leaves of the card's settings what belongs to the computer.

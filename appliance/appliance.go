@@ -192,6 +192,9 @@ func open(cfg Config, makeWay func()) (_ *Appliance, err error) {
 		}
 	}
 	makeWay()
+	if asideOrdered(cfg.Dir) { // at the stand-in, meanwhile
+		return nil, raftnode.ErrAnew
+	}
 	if err := a.listen(); err != nil {
 		return nil, err
 	}
@@ -240,11 +243,11 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 
 // salvaged reads what can be read of the log that was set aside last.
 func (a *Appliance) salvaged() (raftlog.Entries, error) {
-	aside, err := filepath.Glob(filepath.Join(a.cfg.Dir, statedir.Log+statedir.DotDamaged+"*"))
+	aside, err := fs.Glob(os.DirFS(a.cfg.Dir), statedir.Log+statedir.DotDamaged+"*")
 	if err != nil || len(aside) == 0 {
 		return nil, err
 	}
-	return raftlog.Salvage(raftlog.Config{Dir: slices.Max(aside), Logger: a.log})
+	return raftlog.Salvage(raftlog.Config{Dir: filepath.Join(a.cfg.Dir, slices.Max(aside)), Logger: a.log})
 }
 
 // room says how much is free on the disk of a directory.

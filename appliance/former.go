@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -38,24 +37,23 @@ func (a *Appliance) SetAside() error {
 	return nil
 }
 
-// finishAside carries that out, also after a power cut. Nothing in the state directory may be open.
+func asideOrdered(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, gathering))
+	return err == nil
+}
+
+// finishAside carries the order out, also after a power cut. Nothing in the state directory may be open.
 func finishAside(dir string, log *slog.Logger) error {
-	to := filepath.Join(dir, gathering)
-	if _, err := os.Stat(to); err != nil {
+	if !asideOrdered(dir) {
 		return nil
 	}
-	for _, pattern := range statedir.OfCircle.Tops() {
-		names, _ := fs.Glob(os.DirFS(dir), pattern) // fails for a bad pattern alone
-		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.DotNew)); err == nil {
-			names = append(names, pattern+statedir.DotNew) // a spare would bring its note back
+	to := filepath.Join(dir, gathering)
+	for _, name := range oldLife(dir) {
+		if strings.HasPrefix(name, statedir.Former) {
+			continue
 		}
-		for _, name := range names {
-			if strings.HasPrefix(name, statedir.Former) {
-				continue
-			}
-			if err := os.Rename(filepath.Join(dir, name), unused(filepath.Join(to, name))); err != nil {
-				return fmt.Errorf("set aside: %w", err)
-			}
+		if err := os.Rename(filepath.Join(dir, name), unused(filepath.Join(to, name))); err != nil {
+			return fmt.Errorf("set aside: %w", err)
 		}
 	}
 	kept := unused(filepath.Join(dir, statedir.Former+time.Now().UTC().Format(time.DateOnly)))

@@ -11,6 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
+	"redhen/raftnode"
 )
 
 // mendNotes puts the notes right that have gone bad, before anybody reads them.
@@ -41,7 +42,8 @@ const anewText = "everything of the old circle is removed\n"
 func anewNote(box ident.BoxID) []byte { return []byte(string(box) + ": " + anewText) }
 
 // meantAnew reports whether the note to begin anew is for the box that is here. One that is back from
-// an earlier life, or damaged, removes nothing. The keys go first: without any, the removing has begun.
+// an earlier life, or damaged, removes nothing. The keys go first: without any, the removing has begun,
+// unless a state says that it is another box, which has lost them.
 func meantAnew(dir string) bool {
 	note, _ := onefile.Read(filepath.Join(dir, statedir.Anew), 1<<10) // what cannot be read names no box
 	begun := true
@@ -52,5 +54,11 @@ func meantAnew(dir string) bool {
 			return true
 		}
 	}
-	return begun || string(note) == anewText
+	if nameless := string(note) == anewText; nameless || !begun {
+		return nameless
+	}
+	for owner := range raftnode.Owners(dir) {
+		return bytes.Equal(note, anewNote(owner))
+	}
+	return bytes.HasSuffix(note, []byte(anewText))
 }

@@ -20,8 +20,8 @@ import (
 )
 
 // Serve runs a box until ctx ends, once more whenever it begins anew. While it cannot start or go on, a stand-in
-// says why at its doors, on its screen and by its light, and it is tried again. Started is told of each of
-// them once its ports are open.
+// says why at its doors, on its screen and by its light, and it is tried again; so it is after two processes
+// in a row that crashed soon after their start. Started is told of each of them once its ports are open.
 //
 // Serve ends with update.ErrRestart; with what whoever started it has to mend: a port, an address, ErrInUse;
 // and with whatever ends a release on trial, so that the one before comes back. A box that is too old
@@ -32,6 +32,12 @@ func Serve(ctx context.Context, cfg Config, started func(api.Box) error) error {
 	}
 	s := &service{cfg: cfg, started: started, relieve: func() {}}
 	defer func() { s.relieve() }()
+	if why, twice := crashNoteIn(cfg.Dir).read(); twice && !s.onTrial() {
+		s.pause = longestPause * cfg.TryAgain // time enough to be read, and for heedCard
+		if err := s.halt(ctx, stuck.Reason{Code: stuck.Stopped, Detail: why}); err != nil {
+			return err
+		}
+	}
 	for ctx.Err() == nil {
 		code, err := s.try(ctx)
 		switch {
@@ -64,21 +70,34 @@ type callersError struct{ error }
 
 func (e callersError) Unwrap() error { return e.error }
 
-// ranWell is how long a box must have run for its end not to count as one of a row.
-const ranWell = 10 * time.Minute
+const (
+	// ranWell is how long a box must have run for its end not to count as one of a row.
+	ranWell = 10 * time.Minute
+	// young is the same for a crash: a box that runs longer is of more use than its stand-in.
+	young = time.Minute
+	// longestPause is so many times the first.
+	longestPause = 6
+)
 
 // try opens the box and runs it; the code tells which of them ended.
 func (s *service) try(ctx context.Context) (stuck.Code, error) {
+	note := crashNoteIn(s.cfg.Dir)
+	if !s.onTrial() { // else the release before would be blamed
+		note.begin()
+	}
 	a, err := open(s.cfg, s.relieve)
 	if err != nil {
+		note.end()
 		return stuck.NoStart, err
 	}
+	defer time.AfterFunc(young, note.end).Stop()
 	if err := s.tell(a); err != nil {
 		a.close()
 		return stuck.NoStart, err
 	}
 	begun := time.Now()
 	err = a.Run(ctx)
+	note.end() // not deferred: a panic would do it, too
 	if time.Since(begun) > ranWell {
 		s.pause = 0
 	}
@@ -101,8 +120,12 @@ func (s *service) endsWith(err error) bool {
 	if callers || errors.Is(err, ErrInUse) || errors.Is(err, ErrPublicDoor) || errors.Is(err, update.ErrRestart) {
 		return true
 	}
+	return s.onTrial() || s.cfg.Update == nil && errors.Is(err, ErrTooOld) && s.cfg.HTTP == ""
+}
+
+func (s *service) onTrial() bool {
 	if s.cfg.Update == nil {
-		return errors.Is(err, ErrTooOld) && s.cfg.HTTP == ""
+		return false
 	}
 	trial, err := s.cfg.Update.System.OnTrial()
 	return trial && err == nil // else it is not confirmed either, and goes when its time is up
@@ -127,16 +150,26 @@ func (s *service) halt(ctx context.Context, why stuck.Reason) error {
 	if err == nil {
 		defer unlock()
 	}
+	locked := err == nil // only then is the socket ours to take
+	var socket net.Listener
+	if locked && (s.standIn == nil || s.standIn.socket == nil) {
+		if socket, err = s.cfg.Socket(s.cfg.Dir); err == nil {
+			s.relieve() // for one that takes commands
+		}
+	}
+	if err != nil && why.AnewHelps() { // it would mend neither, nor would the command arrive
+		why = stuck.By(err, stuck.NoFolder)
+	}
 	if s.standIn == nil || s.standIn.Stuck() != why {
 		s.cfg.Logger.Error("box is stuck, and tries again", "err", why.Detail)
 	}
 	if s.standIn == nil {
-		if err := s.standBy(ctx, why, err == nil); err != nil {
+		if err := s.standBy(ctx, why, locked, socket); err != nil {
 			return err
 		}
 	}
 	s.standIn.halted.Store(&why)
-	s.pause = min(cmp.Or(2*s.pause, s.cfg.TryAgain), 6*s.cfg.TryAgain)
+	s.pause = min(cmp.Or(2*s.pause, s.cfg.TryAgain), longestPause*s.cfg.TryAgain)
 	select {
 	case <-ctx.Done():
 	case <-s.standIn.anew:
@@ -145,12 +178,13 @@ func (s *service) halt(ctx context.Context, why stuck.Reason) error {
 	return nil
 }
 
-// standBy starts a stand-in: a box that has nothing but its doors, its radio and its panel. Only
-// with the lock is the socket its own to take.
-func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool) error {
+// standBy starts a stand-in: a box that has nothing but its doors, its radio and its panel. Without
+// a socket commands read its notice.
+func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool, socket net.Listener) error {
 	a, p := newAppliance(s.cfg), readPlate(s.cfg.Dir)
 	a.halted.Store(&why)
 	a.plate.Store(&p)
+	a.socket = socket
 	ctx, end := context.WithCancel(ctx)
 	var group errgroup.Group // no part ends the others
 	s.standIn, s.relieve = a, sync.OnceFunc(func() {
@@ -158,6 +192,7 @@ func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool) er
 		if err := group.Wait(); err != nil {
 			a.log.Warn("stand-in", "err", err)
 		}
+		a.close()
 		s.standIn = nil
 	})
 	if notice, err := api.ListenNotice(a.cfg.Dir); err == nil {
@@ -172,10 +207,8 @@ func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool) er
 	if a.http != nil {
 		group.Go(func() error { return a.serveDoor(ctx, a.http, a.air.atDoor(a.publicGate(nil), a.claimed)) })
 	}
-	if locked {
-		if socket, err := a.cfg.Socket(a.cfg.Dir); err == nil { // else there is the notice
-			group.Go(func() error { return a.serveDoor(ctx, socket, a.localGate(nil)) })
-		}
+	if socket != nil {
+		group.Go(func() error { return a.serveDoor(ctx, socket, a.localGate(nil)) })
 	}
 	a.beFound(ctx, &group)
 	return s.tell(a)

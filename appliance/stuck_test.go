@@ -3,6 +3,7 @@ package appliance
 import (
 	"context"
 	"errors"
+	"html"
 	"image"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -180,8 +182,8 @@ func TestABoxWithoutItsKey(t *testing.T) {
 	if status, _, _ := b.do(t, "GET", "/dav/anna/letter.txt", "", nil); status != 401 {
 		t.Errorf("a stranger: %d", status)
 	}
-	if got := fetchByBrowser(t, b.Addr(), "/get/anna/letter.txt"); got != letter {
-		t.Errorf("browser: %.2000s", got)
+	if pages := browse(t, b, "/login", "/files/anna", "/files/anna?pick"); pages["/get/anna/letter.txt?save"] != letter || !strings.Contains(pages["/files/anna"], "lost its key") {
+		t.Errorf("no letter for a browser, or no word of the key: %s", pages["/files/anna"])
 	}
 	must(t, os.WriteFile(filepath.Join(dir, statedir.Key), key, 0o600))
 	err = <-b.ended
@@ -190,18 +192,35 @@ func TestABoxWithoutItsKey(t *testing.T) {
 	}
 }
 
-func fetchByBrowser(t *testing.T, pages, path string) string {
+// browse has anna follow every link and form but the log-out, and returns what she gets. All must work.
+func browse(t *testing.T, b *box, from ...string) map[string]string {
 	t.Helper()
-	form := url.Values{"login": {"anna"}, "password": {password}, "to": {path}}
-	req, _ := http.NewRequest("POST", "http://"+pages+"/login", strings.NewReader(form.Encode()))
-	req.Header.Set("Origin", "http://"+pages)
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	jar, _ := cookiejar.New(nil)
-	resp, err := (&http.Client{Jar: jar}).Do(req)
-	must(t, err)
-	defer resp.Body.Close()
-	text, _ := io.ReadAll(resp.Body)
-	return string(text)
+	offer, pages := regexp.MustCompile(`(<a [^>]*href|method="post" action)="(/[^"]+)"`), map[string]string{}
+	form := url.Values{"login": {"anna"}, "password": {password}}.Encode()
+	var visit func(method, path string)
+	visit = func(method, path string) {
+		req, _ := http.NewRequest(method, "http://"+b.Addr()+path, strings.NewReader(form))
+		req.Header.Set("Origin", "http://"+b.Addr())
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		resp, err := (&http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)
+		must(t, err)
+		text, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if pages[path] = string(text); resp.StatusCode >= 500 {
+			t.Errorf("%s %s is offered, and answers %d", method, path, resp.StatusCode)
+		}
+		for _, m := range offer.FindAllStringSubmatch(string(text), -1) {
+			to, post := html.UnescapeString(m[2]), strings.HasPrefix(m[1], "method")
+			if _, seen := pages[to]; !seen && to != "/logout" || post && to == "/login" && method == "GET" {
+				visit(map[bool]string{true: "POST", false: "GET"}[post], to)
+			}
+		}
+	}
+	for _, path := range from {
+		visit("GET", path)
+	}
+	return pages
 }
 
 // starts are those of a box that is served.
@@ -249,7 +268,7 @@ func TestAStartThatFailsHasAPage(t *testing.T) {
 			d := &display{make(chan *image.RGBA, 100), make(chan panel.Light, 100)}
 			s := serveBox(t, dir, func(c *Config) { c.Panel.Light = lamp{d} })
 			first := <-s
-			wantStuck(t, dir, first.Pages, stuck.NoStart)
+			wantStuck(t, dir, first.Pages, map[bool]stuck.Code{true: stuck.NoFolder, false: stuck.NoStart}[name == "."])
 			if light := <-d.lit; light != panel.Trouble {
 				t.Errorf("light: %v", light)
 			}

@@ -102,7 +102,10 @@ func (c Copies) search(among []ident.BoxID) (ident.Key, bool) {
 			return key, true
 		}
 	}
-	for _, file := range files {
+	if len(among) == 0 {
+		return ident.Key{}, false
+	}
+	for _, file := range slices.CompactFunc(files, bytes.Equal) {
 		for key := range near(file) {
 			if slices.Contains(among, key.BoxID()) {
 				return key, true

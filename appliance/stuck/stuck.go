@@ -5,6 +5,7 @@ package stuck
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -26,14 +27,15 @@ const (
 	ReadOnly       Code = "read-only"
 	Full           Code = "disk-full"
 	NotAllowed     Code = "not-allowed"
-	NoStart        Code = "no-start" // for any other reason
-	Stopped        Code = "stopped"  // it ran, and ended for any other reason
-	TooOld         Code = "too-old"  // and takes no updates
+	NoFolder       Code = "no-folder" // the state directory takes no lock or no socket, for any other reason
+	NoStart        Code = "no-start"  // for any other reason
+	Stopped        Code = "stopped"   // it ran, and ended for any other reason
+	TooOld         Code = "too-old"   // and takes no updates
 )
 
 // Codes returns all codes.
 func Codes() []Code {
-	return []Code{Records, RecordsAlone, RecordsUnknown, Key, KeyAlone, KeyAndRecords, ReadOnly, Full, NotAllowed, NoStart, Stopped, TooOld}
+	return []Code{Records, RecordsAlone, RecordsUnknown, Key, KeyAlone, KeyAndRecords, ReadOnly, Full, NotAllowed, NoFolder, NoStart, Stopped, TooOld}
 }
 
 // Reason is why a box is stuck; zero: it is not.
@@ -64,7 +66,7 @@ func (r Reason) Readable() bool { return r.Code == Key || r.Code == KeyAlone }
 
 // AnewHelps reports whether the box would work if it set everything aside.
 func (r Reason) AnewHelps() bool {
-	return !r.IsZero() && r.Code != ReadOnly && r.Code != Full && r.Code != NotAllowed && r.Code != TooOld
+	return !r.IsZero() && !slices.Contains([]Code{ReadOnly, Full, NotAllowed, NoFolder, TooOld}, r.Code)
 }
 
 // Head is the reason in a few words.

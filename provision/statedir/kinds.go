@@ -107,6 +107,7 @@ func Kinds() []Kind {
 		{Name: "offer", Pattern: Updates + "/" + Offer, What: "which release that is", Life: OfComputer, Note: Lasting},
 		{Name: "update notes", Pattern: Updates + "/" + UpdateNotes, What: "which updates were put off, or did not do well", Life: OfComputer, Note: Lasting},
 		{Name: "arriving", Pattern: Updates + "/" + Arriving + "*", What: "an update file that is coming in", Life: OfComputer, Passing: true},
+		{Name: "crash", Pattern: Crash, What: "why the program died soon after its start", Life: OfComputer, Passing: true},
 		{Name: "lock", Pattern: Lock, What: "held by the one program that runs on the directory", Life: OfComputer, Passing: true},
 		{Name: "socket", Pattern: Socket, What: "where commands reach the program", Life: OfComputer, Passing: true},
 

@@ -26,6 +26,7 @@ const (
 	Seed      = "seed.toml"
 	Installed = "update.json"
 	Anew      = "anew"
+	Crash     = "crash"
 	Lock      = "lock"
 	Socket    = "redhen.sock"
 )

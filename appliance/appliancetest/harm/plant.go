@@ -68,6 +68,7 @@ func leftovers() map[string]leftover {
 		"offer":         {text: `{"number":1}`},
 		"update notes":  {text: `{"postponed":"1999-01-01T00:00:00Z"}`},
 		"arriving":      {name: path.Join(statedir.Updates, statedir.Arriving+"1"), text: "half an update"},
+		"crash":         {text: "panic: on another day\n"},
 		"socket":        {text: "no socket"},
 	}
 }
