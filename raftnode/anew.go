@@ -165,7 +165,7 @@ func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, er
 		switch {
 		case r.Box != n.cfg.Box:
 		case r.ID != rep.id:
-			return r.ID, nil // decided by an earlier try
+			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (behind.go)
 		default:
 			p.Replicas[i].ID = next
 		}

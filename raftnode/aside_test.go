@@ -16,6 +16,7 @@ func inLearning(t *testing.T, test func(t *testing.T, ctx context.Context, c *ra
 		waitVoters(t, ctx, c, ident.CircleShard, 2)
 		a, b := c.Box("a"), c.Box("b")
 		refuse(t, ctx, b, a.Account)
+		time.Sleep(time.Second) // a has heard of it
 		space := newSpace(t, ctx, c, 1)
 		mustPut(t, ctx, a, space, "old", pattern(100_000))
 		b.Crash() // how long it is in touch is counted from its start

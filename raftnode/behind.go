@@ -15,7 +15,7 @@ import (
 // missed returns the count that the log here has yet to reach; false when there is none.
 func (r *replica) missed() (Position, bool) {
 	f, ok := r.n.tallies.forgotten(r.shard, r.id)
-	return f.Had, ok && !f.Nowhere && !Position(r.logEnd()).Reaches(f.Had)
+	return f.Had, ok && !f.unawaited && !Position(r.logEnd()).Reaches(f.Had)
 }
 
 func (r *replica) behind() bool {
@@ -47,14 +47,19 @@ func (g *group) leadsUnasked(to ident.BoxID) bool {
 // heedCounts is told that a box has said what it remembers of this one, or will not; on the loop.
 func (n *Node) heedCounts(from ident.BoxID) {
 	for _, g := range n.groups {
-		// The only voter has gone on at once, and it may be the only one by its old card alone.
-		if f, ok := n.tallies.forgotten(g.shard, g.id); ok && f.By == from && g.mem.alone(g.id) {
-			g.part(from, f.Had.Term, f.Had.Index)
-		}
+		g.heedCount(from)
 		if m := g.ballots[from]; m != nil {
 			delete(g.ballots, from)
 			g.step(from, m)
 		}
+	}
+}
+
+// heedCount has the only voter give way to a box that remembers more of it. It has gone on
+// at once, and may be the only one by its old card alone.
+func (g *group) heedCount(from ident.BoxID) {
+	if f, ok := g.n.tallies.forgotten(g.shard, g.id); ok && f.By == from && g.mem.alone(g.id) {
+		g.part(from, f.Had.Term, f.Had.Index)
 	}
 }
 
@@ -73,22 +78,32 @@ func (g *group) hearOtherNumber(id ident.ReplicaID) {
 func (n *Node) watchBehind(ctx context.Context) {
 	for pause(ctx, debtRetry); ctx.Err() == nil; pause(ctx, debtRetry) {
 		for _, rep := range n.held() {
-			if had, behind := rep.missed(); behind && !n.mayReach(ctx, rep, had) {
-				n.log.Warn("nobody has what the disk forgot", "shard", rep.shard, "index", had.Index)
-				n.tallies.giveUp(rep.shard, rep.id)
+			had, behind := rep.missed()
+			if !behind {
+				continue
+			}
+			if mayLead, kept := n.whoReaches(ctx, rep, had); !mayLead {
+				n.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.shard, "index", had.Index, "lost", !kept)
+				n.tallies.giveUp(rep.shard, rep.id, !kept)
 			}
 		}
 	}
 }
 
-// mayReach reports whether the log of another box reaches a count, or one does not say.
-func (n *Node) mayReach(ctx context.Context, rep *replica, had Position) bool {
+// whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: one that waits
+// to be healed has as much, and may be waiting for a leader itself.
+func (n *Node) whoReaches(ctx context.Context, rep *replica, had Position) (mayLead, kept bool) {
 	holders, m := n.keepersOf(rep.shard), rep.members.Load()
-	return slices.ContainsFunc(n.others(), func(box ident.BoxID) bool {
+	for _, box := range n.others() {
 		if m.replicaOf(box) == 0 && !slices.Contains(holders, box) {
-			return false
+			continue
 		}
 		r, err := n.askLog(ctx, box, rep.shard)
-		return err != nil || r.Have && Position(r.End).Reaches(had)
-	})
+		reaches := Position(r.End).Reaches(had)
+		if err != nil || reaches && r.Have {
+			return true, true
+		}
+		kept = kept || reaches
+	}
+	return false, kept
 }

@@ -191,3 +191,18 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 	n.close()
 	return len(all), err
 }
+
+// InterruptSides does so many steps of going on with the state of another box, and leaves it there. It returns how many there are.
+func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
+	rep := n.replica(shard)
+	p := place{id: rep.id, term: later(rep.logEnd().Term), state: n.theirsPath(shard)}
+	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.state); err != nil {
+		return 0, err
+	}
+	all, done := n.sideSteps(rep, p), make(chan error, 1)
+	n.mail.put(func() {
+		n.endGroup(rep)
+		n.endWork(rep, func() error { return inOrder(all[:min(steps, len(all))]) }, func(err error) { done <- err })
+	})
+	return len(all), <-done
+}

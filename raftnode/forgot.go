@@ -32,6 +32,8 @@ type Forgotten struct {
 	By    ident.BoxID // who knows that
 
 	Nowhere bool // no box of the circle has that entry any more
+
+	unawaited bool // none that could lead has it
 }
 
 type replicaName struct {
@@ -94,11 +96,11 @@ func (t *tallies) forgotten(shard ident.ShardID, id ident.ReplicaID) (Forgotten,
 	return f, ok
 }
 
-func (t *tallies) giveUp(shard ident.ShardID, id ident.ReplicaID) {
+func (t *tallies) giveUp(shard ident.ShardID, id ident.ReplicaID, lost bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.behind[replicaName{shard, id}]
-	f.Nowhere = true
+	f.unawaited, f.Nowhere = true, lost
 	t.behind[replicaName{shard, id}] = f
 }
 

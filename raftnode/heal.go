@@ -68,10 +68,13 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 	}
 	rep := n.replica(q.Shard)
 	if q.Log {
-		if rep == nil || rep.failure() != nil || rep.behind() {
+		switch {
+		case rep == nil:
 			n.reply(s, stateReply{})
-		} else {
-			n.reply(s, stateReply{Have: true, End: rep.logEnd()})
+		case rep.in() == logless:
+			n.reply(s, stateReply{End: stateEnd(rep)})
+		default:
+			n.reply(s, stateReply{Have: rep.failure() == nil && !rep.behind(), End: rep.logEnd()})
 		}
 		return
 	}

@@ -29,8 +29,11 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 	rep.publish(g)
 	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.theirsPath(g.shard)}
 	n.spawn(func(context.Context) {
-		_, err := n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state)
-		if err != nil {
+		var err error
+		for range 3 { // a count is told only once
+			if _, err = n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state); err == nil {
+				break
+			}
 			n.log.Info("cannot compare yet", "shard", rep.shard, "err", err)
 			pause(rep.life, retryMax)
 		}
@@ -52,9 +55,7 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 // leaves the replica as it was, one after it without its log.
 func (n *Node) changeSides(rep *replica, p place) {
 	n.endGroup(rep)
-	n.endWork(rep, func() error {
-		return inOrder(append([]func() error{func() error { return n.branchOff(rep) }, rep.noteLost}, n.anewSteps(rep, p)...))
-	}, func(err error) {
+	n.endWork(rep, func() error { return inOrder(n.sideSteps(rep, p)) }, func(err error) {
 		if err != nil { // the disk is full, perhaps
 			n.tryAgain(rep, err)
 			return
@@ -64,6 +65,10 @@ func (n *Node) changeSides(rep *replica, p place) {
 		n.mended(rep.shard, mends{partings: 1})
 		n.replaceReplica(rep, rep.id)
 	})
+}
+
+func (n *Node) sideSteps(rep *replica, p place) []func() error {
+	return append([]func() error{func() error { return n.branchOff(rep) }, rep.noteLost}, n.anewSteps(rep, p)...)
 }
 
 // branchOff makes a branch of all that a replica has. That gets a number of its own: the replica may part again

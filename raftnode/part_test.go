@@ -108,18 +108,59 @@ func (s *cards) neverParted() {
 func TestWhatAnOldCardPartedComesHome(t *testing.T) {
 	for _, files := range [][2]int{{30, 5}, {30, 0}, {5, 5}, {5, 30}, {5, 90}, {90, 5}} { // 90 cut the log
 		withCards(t, fmt.Sprint(files), func(s *cards) {
-			s.c.Stop()
-			putBack := s.copyCard(s.b)
-			s.write(s.a, files[0], 2)
-			s.a.Stop()
-			putBack()
-			s.on(s.b, s.c)
-			s.write(s.c, files[1], 2)
-			time.Sleep(5 * time.Second)
+			s.part(files[0], files[1])
 			allWell(s.T, s.a.Start())
 			s.whole()
 		})
 	}
+}
+
+// part leaves a off with files that only it has, and the others on with some of their own.
+func (s *cards) part(atA, atOthers int) {
+	s.c.Stop()
+	putBack := s.copyCard(s.b)
+	s.write(s.a, atA, 2)
+	s.a.Stop()
+	putBack()
+	s.on(s.b, s.c)
+	s.write(s.c, atOthers, 2)
+	time.Sleep(5 * time.Second)
+}
+
+// keepRaftFrom lets no message of raft reach a box.
+func (s *cards) keepRaftFrom(b *raftnodetest.Box) {
+	s.Mesh.SetFilter(func(_, to ident.BoxID, frame []byte) bool { return to != b.Key.BoxID() || !raftnode.HasRaft(frame) })
+}
+
+func TestChangingSidesOutlivesTrouble(t *testing.T) {
+	for done, steps := 1, 1; done <= steps && (done < 3 || !testing.Short()); done++ {
+		withCards(t, fmt.Sprint("a power cut after step ", done), func(s *cards) {
+			s.part(3, 3)
+			s.keepRaftFrom(s.a)
+			allWell(s.T, s.a.Start())
+			var err error
+			steps, err = s.a.Node.InterruptSides(s.ctx, s.space, s.c.Key.BoxID(), done)
+			allWell(s.T, err)
+			s.a.CutPower()
+			s.Mesh.SetFilter(nil)
+			s.on(s.a)
+			s.whole()
+		})
+	}
+	withCards(t, "a full disk", func(s *cards) {
+		s.part(3, 3)
+		allWell(s.T, s.a.Start())
+		s.a.Disk.SetFull(true)
+		time.Sleep(30 * time.Second)
+		s.a.Disk.SetFull(false)
+		s.whole()
+	})
+	withCards(t, "a lost log", func(s *cards) {
+		s.part(3, 3)
+		allWell(s.T, s.a.LoseLog())
+		s.on(s.a)
+		s.whole()
+	})
 }
 
 // Whoever takes an entry out of its log cannot know whether a leader that has forgotten it had answered.
@@ -151,7 +192,7 @@ func TestAWriteThatRaftTakesBackIsOfferedAgain(t *testing.T) {
 // behindItsCount leaves b with less than c knows it had, and c with less than that, too.
 func (s *cards) behindItsCount() {
 	putBack := s.copyCard(s.b)
-	s.Mesh.SetFilter(func(_, to ident.BoxID, frame []byte) bool { return to != s.c.Key.BoxID() || !raftnode.HasRaft(frame) })
+	s.keepRaftFrom(s.c)
 	time.Sleep(25 * time.Second)
 	s.write(s.a, 10, 2)
 	_, err := s.a.NewSpaceOf(s.ctx, "more", 1)
@@ -175,6 +216,15 @@ func TestNobodyIsElectedBelowTheCount(t *testing.T) {
 		s.neverParted()
 		if got := shardAt(s.T, s.ctx, s.b, s.space).Card; got != (raftnode.CardStatus{Forgot: true}) {
 			s.Errorf("caught up: %+v", got)
+		}
+	})
+	withCards(t, "the third comes back without its log", func(s *cards) {
+		s.behindItsCount()
+		allWell(s.T, s.a.LoseLog())
+		s.on(s.a)
+		s.whole()
+		if got := shardAt(s.T, s.ctx, s.b, s.space).Card; got.Nowhere {
+			s.Errorf("told as lost: %+v", got)
 		}
 	})
 	withCards(t, "the third has burnt", func(s *cards) {

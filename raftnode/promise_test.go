@@ -1,10 +1,12 @@
 package raftnode_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
+	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 )
 
@@ -18,6 +20,25 @@ func TestAPromiseIsKeptAtLevel1(t *testing.T) {
 		f.put("a", "f", "rival")
 		f.together()
 		f.wantTexts("a", "rival", "yes again")
+	})
+}
+
+// A power cut would take such a yes back.
+func TestNoYesThatTheJournalHasNotPromised(t *testing.T) {
+	withFiles(t, "a b c", 3, func(f files) {
+		f.put("c", "f", "first")
+		stale, c := f.ifMatch("c", "f", "stale"), f.c.Box("c")
+		f.put("c", "f", "second")
+		f.c.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+		time.AfterFunc(time.Second, func() {
+			gone, end := context.WithCancel(f.ctx)
+			end()
+			_, _, _ = c.Node.Space(f.space).Write(gone, c.Account, catalog.Op{Kind: catalog.Mkdir, Name: "d"}, 0) // both go to the journal
+			c.Node.StopReplica(f.space, errors.New("between two replicas"))
+		})
+		if out, _, err := c.Node.Space(f.space).Write(f.ctx, c.Account, stale, 0); err != nil || out.Status != catalog.Precondition {
+			f.Errorf("answered %v, %v", out.Status, err)
+		}
 	})
 }
 
