@@ -29,6 +29,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/lan"
 	"redhen/appliance/logout"
+	"redhen/appliance/reminder"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
@@ -125,6 +126,7 @@ type Appliance struct {
 	logouts  *logout.Book
 	circle   *circle.Circle
 	home     *home.Home
+	reminder *reminder.Reminder
 	watch    *status.Watch
 	drills   *drill.Drills
 	start    *firstboot.Start // what the card asks for
@@ -322,6 +324,7 @@ func (a *Appliance) openPeople() (err error) {
 	}
 	a.host.BringVisitors(a.visitorNames)
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
+	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{
 		Box: a.id, Node: a.node, Free: a.node.Free, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
@@ -444,6 +447,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
 	group.Go(func() error { return ended("log-outs", a.logouts.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
+	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })
 	group.Go(func() error { return ended("hang", a.tellHung(ctx)) })
 	group.Go(func() error { return ended("names", a.answerNames(ctx)) })

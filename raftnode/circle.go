@@ -360,7 +360,19 @@ func (n *Node) followRoster(r *roster.State) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.met = slices.DeleteFunc(n.met, func(b roster.Box) bool { return houses[b.ID] != "" })
+	for _, b := range n.met {
+		known[b.ID] = true
+	}
 	n.known, n.houses = known, houses
+}
+
+// Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them.
+func (n *Node) Meet(ahead *roster.State) {
+	n.mu.Lock()
+	n.met = ahead.Members()
+	n.mu.Unlock()
+	n.circleNews()
 }
 
 // followPlacement begins the replica that this box should hold, and ends one

@@ -24,6 +24,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -122,6 +123,7 @@ type Node struct {
 	waiting  map[awaited][]chan result
 	houses   map[ident.BoxID]ident.HouseID
 	known    map[ident.BoxID]bool // active boxes, by the roster
+	met      []roster.Box         // see Meet
 	news     chan struct{}        // closed and renewed when the circle shard changes
 	troubles map[ident.ShardID]error
 	damaged  []DamagedJournal // kept aside

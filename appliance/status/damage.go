@@ -35,11 +35,15 @@ func findStopped(why func(failed string) bool) func(*scene) []finding {
 // findLogLost tells of copies whose log is lost: of those that wait for a house to answer (alone), or of the others.
 func findLogLost(alone bool) func(*scene) []finding {
 	return func(s *scene) (list []finding) {
-		if s.alone() != alone {
+		apart := slices.ContainsFunc(s.report.Spaces, func(sp Space) bool { return sp.Apart })
+		if waits := s.alone() || apart && len(s.tally.awayHouses()) > 0; waits != alone {
 			return nil
 		}
 		for _, f := range findStopped(isLogLost)(s) {
 			f.about["houses"] = s.Words.List(s.tally.awayHouses())
+			if alone && !s.alone() {
+				f.variant = "third"
+			}
 			list = append(list, f)
 		}
 		return list

@@ -1,7 +1,10 @@
 package status
 
 import (
+	"slices"
+
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 	"redhen/raftnode"
 )
 
@@ -24,5 +27,20 @@ func (t *tally) provedShort(id ident.ShardID, box ident.BoxID) bool {
 			}
 		}
 	}
-	return false
+	return t.estranged(box)
+}
+
+// estranged reports whether a box is on, and has turned this one away for longer than a fire drill lasts.
+func (t *tally) estranged(box ident.BoxID) bool {
+	return slices.ContainsFunc(t.f.Links, func(l p2p.Link) bool { return l.Box == box && l.Ignored > p2p.MaxDead })
+}
+
+// findEstranged tells of cards that are older than the friendship.
+func findEstranged(s *scene) (list []finding) {
+	for _, b := range s.Circle.Boxes {
+		if s.Outcast == nil && s.Parted == nil && s.tally.estranged(b.ID) { // else it is known why
+			list = append(list, s.aboutBox(b.ID))
+		}
+	}
+	return list
 }

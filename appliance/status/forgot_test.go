@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"redhen/raftnode"
 )
@@ -24,5 +25,17 @@ func TestCopiesThatDifferDoNotCountAsThoseTheyWere(t *testing.T) {
 		if r.Safe != tc.want || !slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == code }) {
 			t.Errorf("%s: %s, %+v", code, r.Safe, r.Faults)
 		}
+	}
+}
+
+func estranged() Facts {
+	f := away(whole(2), 2)
+	f.Links[0].Ignored = 3 * time.Minute
+	return f
+}
+
+func TestAHouseThatDoesNotKnowThisOneKeepsNothingSafe(t *testing.T) {
+	if r := Build(later(estranged(), whole(2))); r.Safe == Yes {
+		t.Errorf("safe: %s", r.Safe)
 	}
 }

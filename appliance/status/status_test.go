@@ -186,6 +186,7 @@ func faultScenes() map[Code]Facts {
 		CodeJournalMended:  edit(func(s *raftnode.ShardStatus) { s.Recopied = true }),
 		CodeMended:         edit(func(s *raftnode.ShardStatus) { s.Mended = 2 }),
 		CodeCardBehind:     edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true, Behind: true} }),
+		CodeEstranged:      estranged(),
 		CodeCardLost:       edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true, Nowhere: true} }),
 		CodeCardForgot:     edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true} }),
 		CodeDiffers:        edit(func(s *raftnode.ShardStatus) { s.Card = card{Parted: true, Branch: true} }),

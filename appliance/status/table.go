@@ -52,6 +52,7 @@ const (
 
 	// Cards that forgot.
 	CodeCardBehind Code = "card-behind"
+	CodeEstranged  Code = "card-estranged"
 	CodeCardLost   Code = "card-lost"
 	CodeCardForgot Code = "card-forgot"
 	CodeDiffers    Code = "copies-differ"
@@ -94,6 +95,7 @@ func dangers() []row {
 		{code: CodeLastRoom, weight: Danger, find: findNoRoom(true)},
 		{code: CodeDiskFull, weight: Danger, find: findDisk(true)},
 		{code: CodeCardBehind, weight: Danger, find: findForgetting(func(c card) bool { return c.Behind })},
+		{code: CodeEstranged, weight: Danger, find: findEstranged},
 		{code: CodeAlone, weight: Danger, find: findAlone},
 		{code: CodeApart, weight: Danger, find: findApart},
 	}

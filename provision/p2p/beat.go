@@ -58,6 +58,9 @@ func (h *Host) watch(ctx context.Context, wg *sync.WaitGroup) {
 			h.replaced(c)
 			start(c)
 			h.connected(boxID(c.RemotePeer()))
+			if !c.Stat().Limited { // through a stranger nobody beats
+				h.called(boxID(c.RemotePeer()))
+			}
 			h.change()
 		},
 		DisconnectedF: func(_ network.Network, c network.Conn) {
@@ -194,6 +197,7 @@ func (h *Host) beats(ctx context.Context, c network.Conn, st *conn) error {
 			return err
 		}
 		h.asking(st, time.Time{})
+		h.answered(boxID(c.RemotePeer()))
 		if err := h.learn(st, time.Since(sent), e.Seen); err != nil {
 			return err
 		}

@@ -50,6 +50,9 @@ type Link struct {
 	Since time.Time     // when the connection began, or when it was lost; zero = never connected
 	RTT   time.Duration // smoothed; 0 = not measured
 	Addr  string        // the other end, as a multiaddr
+
+	// Ignored is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.
+	Ignored time.Duration
 }
 
 // link tends the connections with one member. Only its goroutine touches the
@@ -78,7 +81,13 @@ type link struct {
 	news  atomic.Bool        // there is a new way to try: no waiting
 	lost  time.Time          // guarded by Host.mu
 	abort context.CancelFunc // ends a dial under way; guarded by Host.mu
+
+	// The first and the last of the connections in a row on which no beat was answered; guarded by Host.mu.
+	ignoredSince, ignoredLast time.Time
 }
+
+// ignoredGap is the longest pause between two connections in a row.
+const ignoredGap = 4 * maxRedial
 
 // SetMembers tells who belongs to the circle: the active boxes of the roster, this
 // one included or not. Others are disconnected at once, and links to new ones begun.
@@ -297,7 +306,7 @@ func (h *Host) report(l *link, state State) {
 		l.failed() // the other side hangs up: it must not be called without a pause
 	}
 	h.mu.Lock()
-	if state == None {
+	if state == None && l.ignoredSince.Equal(l.ignoredLast) {
 		l.lost = time.Now()
 	}
 	delete(h.relays, l.box)
@@ -328,8 +337,13 @@ func (h *Host) describe(l *link) Link {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if state == None {
-		out.Since = l.lost
+		if out.Since = l.lost; time.Since(l.ignoredLast) < ignoredGap {
+			out.Ignored = l.ignoredLast.Sub(l.ignoredSince)
+		}
 		return out
+	}
+	if !l.ignoredSince.IsZero() {
+		out.Ignored = time.Since(l.ignoredSince)
 	}
 	c := conns[0]
 	out.Since, out.Addr = c.Stat().Opened, c.RemoteMultiaddr().String()

@@ -112,6 +112,27 @@ func (h *Host) connected(box ident.BoxID) {
 	h.nudge(box)
 }
 
+// called notes a connection with a box, on which no beat is answered yet.
+func (h *Host) called(box ident.BoxID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if l, now := h.links[box], time.Now(); l != nil {
+		if now.Sub(l.ignoredLast) >= ignoredGap {
+			l.ignoredSince = now
+		}
+		l.ignoredLast = now
+	}
+}
+
+// answered notes that a box has answered a beat.
+func (h *Host) answered(box ident.BoxID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if l := h.links[box]; l != nil {
+		l.ignoredSince, l.ignoredLast = time.Time{}, time.Time{}
+	}
+}
+
 // dialAddrs returns every way to a box: where it says it is, where we heard it
 // is, and the members that may relay.
 func (h *Host) dialAddrs(box ident.BoxID) []ma.Multiaddr {
