@@ -153,3 +153,10 @@ func TestRule(t *testing.T) {
 		t.Errorf("a box without a code is claimed for ever: %v", err)
 	}
 }
+
+func TestEveryPageCanBeRead(t *testing.T) {
+	w, _ := ada(t)
+	if err := w.server.site.Check(); err != nil {
+		t.Error(err)
+	}
+}

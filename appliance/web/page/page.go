@@ -19,6 +19,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"redhen/appliance/account"
@@ -57,7 +58,7 @@ type Site struct {
 	Config
 	Shelf *Shelf
 
-	sets   map[*words.Words]map[string]*template.Template
+	sets   map[*words.Words]pageSet
 	assets map[string][]byte // by name
 	hash   string            // of all assets
 	typed  *Shelf            // passwords that were typed; see typed
@@ -123,7 +124,7 @@ var comments = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
 
 // New reads the templates: a page is a file NAME.html, in one of the folders.
 func New(cfg Config, folders ...fs.FS) (*Site, error) {
-	s := &Site{Config: cfg, Shelf: NewShelf(cfg.Now), typed: NewShelf(cfg.Now), sets: map[*words.Words]map[string]*template.Template{}, assets: map[string][]byte{}, errands: make(chan func(context.Context))}
+	s := &Site{Config: cfg, Shelf: NewShelf(cfg.Now), typed: NewShelf(cfg.Now), sets: map[*words.Words]pageSet{}, assets: map[string][]byte{}, errands: make(chan func(context.Context))}
 	files, err := embedded.ReadDir("static")
 	if err != nil {
 		return nil, fmt.Errorf("pages: %w", err)
@@ -149,13 +150,17 @@ func New(cfg Config, folders ...fs.FS) (*Site, error) {
 	return s, nil
 }
 
-// parse reads all templates for one language.
-func (s *Site) parse(w *words.Words, folders []fs.FS) (map[string]*template.Template, error) {
+// pageSet has the pages of one language by name. Each is read when it is first shown: it has its own
+// copy of all that pages share, and together they would be most of what an idle box has in memory.
+type pageSet map[string]func() (*template.Template, error)
+
+// parse finds all templates for one language.
+func (s *Site) parse(w *words.Words, folders []fs.FS) (pageSet, error) {
 	base, err := template.New("base").Funcs(s.funcs(w)).ParseFS(embedded, "templates/*.html")
 	if err != nil {
 		return nil, err
 	}
-	set := map[string]*template.Template{}
+	set := pageSet{}
 	for _, folder := range folders {
 		names, err := fs.Glob(folder, "templates/*.html")
 		if err != nil {
@@ -166,12 +171,28 @@ func (s *Site) parse(w *words.Words, folders []fs.FS) (map[string]*template.Temp
 			if set[page] != nil {
 				return nil, fmt.Errorf("two pages are called %s", page)
 			}
-			if set[page], err = template.Must(base.Clone()).ParseFS(folder, name); err != nil {
-				return nil, err
-			}
+			set[page] = sync.OnceValues(func() (*template.Template, error) { return template.Must(base.Clone()).ParseFS(folder, name) })
 		}
 	}
 	return set, nil
+}
+
+// Check reads every page, and returns what is wrong with any.
+func (s *Site) Check() (err error) {
+	for _, read := range s.sets[s.Languages[0]] {
+		_, bad := read()
+		err = errors.Join(err, bad)
+	}
+	return err
+}
+
+// render writes a part of a page.
+func (q *Request) render(w io.Writer, name, part string, data any) error {
+	t, err := q.sets[q.Words][name]()
+	if err != nil {
+		return err
+	}
+	return t.ExecuteTemplate(w, part, data)
 }
 
 func (s *Site) funcs(w *words.Words) template.FuncMap {
@@ -226,7 +247,7 @@ func (q *Request) Show(name string, p Page) error {
 		}
 	}
 	var b bytes.Buffer
-	if err := q.sets[q.Words][name].ExecuteTemplate(&b, "page", p); err != nil {
+	if err := q.render(&b, name, "page", p); err != nil {
 		return fmt.Errorf("page %s: %w", name, err)
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -245,7 +266,7 @@ func (q *Request) Show(name string, p Page) error {
 // placeWrongs renders a page to see where on it something is wrong: the first such field is
 // where the person goes on. What has no place there stands at the top.
 func (q *Request) placeWrongs(name string, p *Page) error {
-	if err := q.sets[q.Words][name].ExecuteTemplate(io.Discard, "page", *p); err != nil {
+	if err := q.render(io.Discard, name, "page", *p); err != nil {
 		return fmt.Errorf("page %s: %w", name, err)
 	}
 	p.Title = q.Say("wrong.title", "title", p.Title)
@@ -258,7 +279,7 @@ func (q *Request) placeWrongs(name string, p *Page) error {
 // Part renders a piece of a page, for those that are kept up to date.
 func (q *Request) Part(name, part string, data any) (string, error) {
 	var b bytes.Buffer
-	err := q.sets[q.Words][name].ExecuteTemplate(&b, part, data)
+	err := q.render(&b, name, part, data)
 	return b.String(), err
 }
 
