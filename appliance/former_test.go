@@ -53,11 +53,12 @@ func TestANoteErasesNoOtherBox(t *testing.T) {
 }
 
 func TestTheNameOfAFolderIsNoPattern(t *testing.T) {
-	t.Chdir(t.TempDir())
-	own, other := filepath.Join("box[1]", statedir.Chunks), filepath.Join("box1", statedir.Chunks)
-	must(t, errors.Join(os.MkdirAll(own, 0o700), os.MkdirAll(other, 0o700), os.WriteFile(filepath.Join("box[1]", statedir.Anew), []byte(anewText), 0o600)))
-	must(t, finishAnew("box[1]", slog.New(slog.DiscardHandler)))
-	if left, _ := filepath.Glob("*/" + statedir.Chunks); len(left) != 1 || left[0] != other {
+	top := t.TempDir()
+	dir := filepath.Join(top, "box[1]")
+	own, other := filepath.Join(dir, statedir.Chunks), filepath.Join(top, "box1", statedir.Chunks)
+	must(t, errors.Join(os.MkdirAll(own, 0o700), os.MkdirAll(other, 0o700), os.WriteFile(filepath.Join(dir, statedir.Anew), []byte(anewText), 0o600)))
+	must(t, finishAnew(dir, slog.New(slog.DiscardHandler)))
+	if left, _ := filepath.Glob(top + "/*/" + statedir.Chunks); len(left) != 1 || left[0] != other {
 		t.Errorf("left: %q, want %s", left, other)
 	}
 }

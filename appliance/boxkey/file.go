@@ -47,13 +47,16 @@ const (
 	letters     = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// near yields the keys that a file may have held, if one letter of the seed at most is wrong: some 2,800.
+// near yields the keys that a file may have held, if one letter of the seed at most is wrong: some 2,800,
+// that of the letters as they stand first.
 func near(file []byte) iter.Seq[ident.Key] {
 	return func(yield func(ident.Key) bool) {
-		for i := range seedLetters * len(letters) {
+		for i := -1; i < seedLetters*len(letters); i++ {
 			var text [seedLetters]byte
 			copy(text[:], file[min(seedAt, len(file)):])
-			text[i/len(letters)] = letters[i%len(letters)]
+			if i >= 0 {
+				text[i/len(letters)] = letters[i%len(letters)]
+			}
 			b, err := base64.StdEncoding.AppendDecode(nil, text[:])
 			if err != nil || len(b) != 1+ed25519.SeedSize {
 				continue
