@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -71,15 +72,15 @@ func isFull(err error) bool {
 
 // TestAFullDisk has rclone fill a box's small disk: the rest passes on to the houses
 // with room, the person is told, and what fits nowhere is refused; on a disk without
-// a single byte left it still shows its pages, and starts again; with a larger disk
+// a single byte left it still shows its pages, takes small files, and starts again; with a larger disk
 // everything goes on, and nothing that was answered is lost.
 func TestAFullDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	small := filepath.Join(dir, "box-1")
 	resize := smallDisk(t, small, 176)
-	smallDisk(t, filepath.Join(dir, "box-2"), 1024)
-	smallDisk(t, filepath.Join(dir, "box-3"), 1024)
+	smallDisk(t, filepath.Join(dir, "box-2"), 384)
+	smallDisk(t, filepath.Join(dir, "box-3"), 384)
 	c := newBoxes(t, dir, 3)
 	c.found()
 	c.awaitSafe(0)
@@ -132,12 +133,20 @@ func TestAFullDisk(t *testing.T) {
 		}
 	}
 	refusal()
+	huge := filepath.Join(t.TempDir(), "huge.mkv")
+	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 300<<20)); err != nil { // all a hole
+		t.Fatal(err)
+	}
+	out, err = rclone("copy", "--retries", "1", "--low-level-retries", "1", huge, "box:films")
+	if err == nil || !strings.Contains(out, "507") || !strings.Contains(out, "There is no room left for this.") {
+		t.Errorf("rclone with what fits nowhere: %v\n%s", err, child.LastLines(out, 15))
+	}
 	t.Logf("redhen status says:\n%s", c.says(0))
 	c.putSafe(1, "at another house.bin", 100, 2<<20)
 
 	foreign := fillDisk(t, small)
 	refusal()
-	others := map[string]sum{}
+	others := map[string]sum{"small.txt": c.putSafe(0, "small.txt", 10, 10).sum}
 	for i := range 30 {
 		name := fmt.Sprintf("while full %02d.bin", i)
 		others[name] = c.putSafe(1, name, uint64(200+i), 12_000).sum
@@ -146,6 +155,17 @@ func TestAFullDisk(t *testing.T) {
 	c.boxes[0].Kill()
 	c.start(0)
 	refusal()
+	c.wait("a small file is taken again", func(ctx context.Context) error {
+		a, err := c.dav(ctx, 0, http.MethodPut, "small too.txt", strings.NewReader("eggs"))
+		if err == nil && a.code == http.StatusInsufficientStorage { // until it has found its friends
+			return errors.New(a.said)
+		}
+		if err != nil || a.kept() < 2 {
+			t.Errorf("a small file after a start on the full disk: %v, kept %d, %v", a, a.kept(), err)
+		}
+		return nil
+	})
+	others["small too.txt"] = sumOf("eggs")
 	intact(0)
 
 	if err := os.Remove(foreign); err != nil {

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"context"
 	"net/http"
 	"path/filepath"
 	"strconv"
@@ -35,5 +36,10 @@ func TestRemovedFilesMakeRoom(t *testing.T) {
 	if err != nil || a.code != http.StatusInsufficientStorage {
 		t.Errorf("what will not fit anyway: %v, %v", a, err)
 	}
-	c.want(2, "new.mkv", c.putSafe(0, "new.mkv", 3, 6<<20).sum)
+	written := c.putSafe(0, "new.mkv", 3, 6<<20)
+	c.wait("the third house has heard of it", func(ctx context.Context) error { // two were enough for the answer
+		_, err := c.get(ctx, 2, "new.mkv")
+		return err
+	})
+	c.want(2, "new.mkv", written.sum)
 }
