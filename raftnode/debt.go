@@ -18,8 +18,9 @@ import (
 // not stored: at a start, after a snapshot, and from every entry applied. A
 // replica that owes counts as no copy, and is promoted to nothing.
 type debt struct {
-	rep  *replica
-	wake chan struct{}
+	rep    *replica
+	wake   chan struct{}
+	broken brokenList
 
 	mu      sync.Mutex
 	scanned bool   // every content of the state has been looked at

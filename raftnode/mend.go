@@ -48,13 +48,13 @@ func (n *Node) keepMending(ctx context.Context) error {
 		}
 		maps.DeleteFunc(left, func(h chunk.Hash, _ bool) bool { return n.cfg.Chunks.Has(h) })
 		if call.left != nil {
-			call.left <- len(left)
+			call.left <- n.beyondMending(ctx, left)
 		}
 	}
 }
 
 // mendLost has everything mended that was found damaged so far, and returns how
-// many chunks could not be had since the start.
+// many chunks cannot be had.
 func (n *Node) mendLost(ctx context.Context) int {
 	left := make(chan int, 1)
 	select {
@@ -107,12 +107,17 @@ func (r *replica) neededOf(ctx context.Context, lost []chunk.Hash) (needed []chu
 	for _, h := range lost {
 		wanted[h] = true
 	}
-	take := func(h chunk.Hash) {
+	r.eachNeeded(ctx, func(h chunk.Hash) {
 		if wanted[h] {
 			needed = append(needed, h)
 			delete(wanted, h)
 		}
-	}
+	})
+	return needed
+}
+
+// eachNeeded calls take with the chunks that the state here needs, with some more than once.
+func (r *replica) eachNeeded(ctx context.Context, take func(chunk.Hash)) {
 	var listed []manifest.Content
 	err := r.state.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Contents() {
@@ -135,7 +140,6 @@ func (r *replica) neededOf(ctx context.Context, lost []chunk.Hash) (needed []chu
 			}
 		}
 	}
-	return needed
 }
 
 // checkLists verifies the state files of this box, and looks for chunks that they

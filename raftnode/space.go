@@ -225,6 +225,10 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, err
 	}
 	b, fetchErr := s.fetchChunk(ctx, h)
+	if fetchErr != nil && s.n.noFriends() {
+		s.noteBroken()
+		return nil, fmt.Errorf("%w: %w", err, chunk.ErrOnlyCopy)
+	}
 	if fetchErr != nil {
 		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
 	}

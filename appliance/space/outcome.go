@@ -20,6 +20,7 @@ func fromStore(err error) error {
 		{catalog.ErrNotDirectory, ErrNotDirectory},
 		{catalog.ErrBadName, ErrBadName},
 		{chunk.ErrFull, ErrFull},
+		{chunk.ErrOnlyCopy, ErrRotten},
 		{chunk.ErrMissing, ErrOwed},
 		{chunk.ErrDamaged, ErrOwed},
 	} {

@@ -45,6 +45,8 @@ var (
 	ErrUnreachable = errors.New("no copy in reach")
 	// ErrOwed: the bytes of this version are at no box in reach.
 	ErrOwed = errors.New("bytes not in reach")
+	// ErrRotten: nor will they be, since the circle has no other box.
+	ErrRotten = fmt.Errorf("%w: lost", ErrOwed)
 	// ErrNotDirectory: a file stands where a directory was meant.
 	ErrNotDirectory = errors.New("not a directory")
 	// ErrIsDirectory: a directory stands where a file was meant.
@@ -134,6 +136,7 @@ func troubles() []trouble {
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
 		{ErrListDamaged, http.StatusServiceUnavailable, "list-damaged"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
+		{ErrRotten, http.StatusServiceUnavailable, "rotten"},
 		{ErrOwed, http.StatusServiceUnavailable, "owed"},
 		{ErrNotDirectory, http.StatusConflict, "not-a-folder"},
 		{ErrIsDirectory, http.StatusMethodNotAllowed, "a-folder"},

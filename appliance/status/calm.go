@@ -56,6 +56,8 @@ type Kept struct {
 	Wanted int // copies
 	// Lost counts the files that no house has the bytes of, though all were asked; Some: nobody counted.
 	Lost int
+	// ListDamaged: not all of the list of the files can be read, and no other house has it.
+	ListDamaged bool
 	// Nowhere: no house has them any more. Last is the only one that will keep them. Crowded: no second one has room.
 	Nowhere, Crowded bool
 	Last             string
@@ -160,6 +162,10 @@ func (k Kept) row(w *words.Words, all string) Calm {
 		if k.Lost == Some {
 			c = line(RedEgg, "calm.lost.some")
 		}
+		c.Do = DoSeeLost
+		return c
+	case k.ListDamaged:
+		c := line(RedEgg, "calm.lost.perhaps")
 		c.Do = DoSeeLost
 		return c
 	case k.Last != "" || k.Crowded && n == 1 && k.Wanted > 1:

@@ -17,7 +17,7 @@ type Check struct {
 	Began time.Time `json:"began,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
 	Bytes int64     `json:"bytes,omitempty"`
-	// Bad counts the pieces of files that were damaged or could not be read, BadLists the lists; Left counts
+	// Bad counts the pieces of files that were damaged or missing, BadLists the lists; Left counts
 	// the pieces that no house in reach had.
 	Bad      int `json:"bad,omitempty"`
 	BadLists int `json:"badLists,omitempty"`
@@ -34,7 +34,7 @@ const overdue = 45 * 24 * time.Hour
 // CheckOf puts into words what a box says of its last scrub.
 func CheckOf(w *words.Words, st scrub.Status, now time.Time) Check {
 	last := st.Last
-	c := Check{Began: milli(last.Began), Ended: milli(last.Ended), Bytes: last.Bytes, Bad: last.Bad, BadLists: last.BadLists, Left: last.Left}
+	c := Check{Began: milli(last.Began), Ended: milli(last.Ended), Bytes: last.Bytes, Bad: max(last.Bad, last.Left), BadLists: last.BadLists, Left: last.Left}
 	if st.Round.Began != 0 {
 		c.Done = int(100 * min(st.Round.Bytes, st.Total) / max(st.Total, 1))
 	}

@@ -27,7 +27,7 @@ func TestChecksInWords(t *testing.T) {
 		{
 			scrub.Status{Last: scrub.Round{Began: 1, Ended: ended, Bad: 3, Left: 2}},
 			"checked yesterday 10:00, 3 pieces bad, 2 of them not to be had elsewhere yet",
-			"Read everything again that this box keeps, 0 bytes. 3 pieces had gone bad, and 2 of them no house in reach has. What others have comes by itself when they are back; leave the boxes switched on, and replace the card or disk of this one.",
+			"Read everything again that this box keeps, 0 bytes. 3 pieces had gone bad, and 2 of them no house in reach has. If a house that is away has them, they come by themselves; the status page says whether anything is lost. Replace the card or disk of this box.",
 		},
 	} {
 		c := CheckOf(nil, tc.st, noon)

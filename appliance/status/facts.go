@@ -45,6 +45,8 @@ type Facts struct {
 	Disk    Disk
 	// Free is for how many more bytes boxes have room; they are asked while something is not everywhere.
 	Free map[ident.BoxID]int64
+	// Broken are the paths of the files whose bytes the only box of a circle has lost.
+	Broken map[ident.ShardID][]string
 	// Hardware is the machine that this box runs on.
 	Hardware Hardware
 	// CardProblems are about the card with settings.

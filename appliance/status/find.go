@@ -221,6 +221,15 @@ func (s *scene) missing(sp Space) (stuckness, bool) {
 }
 
 func findBytesMissing(s *scene) []finding {
+	broken := s.alike(func(sp Space, _ hosts) (string, []string) {
+		if len(s.Broken[sp.ID]) == 0 {
+			return "", nil
+		}
+		return "only", []string{}
+	})
+	if len(broken) > 0 {
+		return broken
+	}
 	list := s.which(func(sp Space) bool {
 		_, missing := s.missing(sp)
 		return missing

@@ -37,6 +37,11 @@ func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 	if past.stuck[sp.ID].lost(f.Now) {
 		k.Lost = Some
 	}
+	if paths, counted := f.Broken[sp.ID]; counted { // an old version is no file
+		k.Lost = len(paths)
+	}
+	here := t.shard(f.Self, sp.ID)
+	k.ListDamaged = isLoss(here.Damaged) || len(f.Circle.Boxes) == 1 && isListDamaged(here.Failed)
 	return k
 }
 
@@ -133,6 +138,7 @@ func (t *tally) filled(box ident.BoxID, past Past) (percent int, left time.Durat
 type keptSpace struct {
 	Kept
 	name, whose string
+	broken      []string // paths, for their owner alone
 }
 
 // Mine is the calm line about the files in the space of a name, for whoever they belong to.
@@ -141,7 +147,11 @@ func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
 	for _, k := range r.kept {
 		if k.name == name && name != "" {
 			k.Keeper = keeper
-			return k.Calm(w, w.Say("calm.mine"))
+			c := k.Calm(w, w.Say("calm.mine"))
+			if len(k.broken) > 0 {
+				c.Note = lookAt(w, k.broken)
+			}
+			return c
 		}
 	}
 	return r.everything(w, keeper)
@@ -150,6 +160,13 @@ func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
 // everything is the calm line about everybody's files: that about whoever's are kept worst.
 func (r Report) everything(w *words.Words, keeper bool) Calm {
 	all, worst, at := w.Say("calm.everything"), Calm{}, -1
+	broken := 0
+	for _, k := range r.kept {
+		broken += len(k.broken)
+	}
+	if broken > 0 {
+		return Kept{Lost: broken}.Calm(w, all)
+	}
 	var lines []Calm
 	for i, k := range r.kept {
 		k.Keeper = keeper

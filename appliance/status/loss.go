@@ -40,10 +40,16 @@ func lossWords(w *words.Words, notes []raftnode.DamagedJournal, own func(ident.S
 		}
 	}
 	text := w.Say("loss.text")
-	if shown := min(len(names), maxUnsentNames); shown > 0 {
-		text += " " + w.Say("unsent.names", "names", w.Names(names[:shown], len(names)-shown))
+	if len(names) > 0 {
+		text += " " + lookAt(w, names)
 	}
 	return text
+}
+
+// lookAt names the first of some files, and counts the rest.
+func lookAt(w *words.Words, paths []string) string {
+	shown := min(len(paths), maxUnsentNames)
+	return w.Say("unsent.names", "names", w.Names(paths[:shown], len(paths)-shown))
 }
 
 // lossKey is what follows the code of such a row in the key of its words.

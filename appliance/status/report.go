@@ -183,7 +183,7 @@ func Build(f Facts) Report {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the records change nothing
 			k := t.kept(sp, r.Houses, f.Past)
 			countUnled(r.Houses, sp, k)
-			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), sf.Name)})
+			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), sf.Name), f.Broken[sp.ID]})
 		}
 	}
 	r.Calm = r.everything(f.Words, true)

@@ -52,6 +52,8 @@ type Config struct {
 	Disk func() (Disk, error)
 	// Free tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
 	Free func(context.Context) map[ident.BoxID]int64
+	// Broken names the files whose bytes are lost; nil: not known. (*raftnode.Node).Broken fits.
+	Broken func() map[ident.ShardID][]string
 	// Hardware tells of the machine; nil: not known. See ReadHardware.
 	Hardware func() Hardware
 	// CardProblems tells what on the card with settings cannot be used; nil: nothing.
@@ -187,6 +189,9 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	if w.cfg.Free != nil && slices.ContainsFunc(f.Boxes, wantsRoom) {
 		f.Free = w.cfg.Free(ctx)
+	}
+	if w.cfg.Broken != nil {
+		f.Broken = w.cfg.Broken()
 	}
 	f.Now = w.cfg.Now()
 	f.Hardware = w.hardware(f.Now)

@@ -36,6 +36,9 @@ func (r Report) tells(f Fault, keeper bool) bool {
 	case CodeOneHouse:
 		return keeper && r.Calm.Egg == RedEgg
 	case CodeAlone, CodeApart, CodeHouseAway, CodeBytesMissing:
+		if f.Code == CodeBytesMissing && len(f.Spaces) > 0 { // nobody is waited for
+			return keeper
+		}
 		if f.Since.IsZero() || r.Time.Sub(f.Since) < awayBrief {
 			return false
 		}

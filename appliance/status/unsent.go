@@ -32,8 +32,7 @@ func unsentLost(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.
 	text := " " + w.Say("unsent.count", "n", n)
 	slices.Sort(names)
 	if names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" }); len(names) > 0 {
-		shown := min(len(names), maxUnsentNames)
-		text += " " + w.Say("unsent.names", "names", w.Names(names[:shown], len(names)-shown))
+		text += " " + lookAt(w, names)
 	}
 	return text
 }

@@ -91,6 +91,8 @@ func (p place) kept(s status.Space) string {
 		return p.Say("kept.last", "house", s.Last)
 	case s.Waiting > 0:
 		return p.Say("kept.waiting", "n", s.Waiting)
+	case len(s.Houses) == 0:
+		return p.Say("kept.none")
 	case len(s.Houses) < s.Possible:
 		return p.Say("kept.growing", "n", len(s.Houses), "all", s.Possible, "houses", p.Words.List(s.Houses))
 	}

@@ -190,7 +190,7 @@ func (z *zipping) read(file *space.File, at, most int64) error {
 func (z *zipping) try(ctx context.Context, fn func() error) (err error) {
 	z.patience.Try(ctx, func() bool {
 		err = fn()
-		return errors.Is(err, space.ErrOwed) || errors.Is(err, space.ErrUnreachable)
+		return errors.Is(err, space.ErrOwed) && !errors.Is(err, space.ErrRotten) || errors.Is(err, space.ErrUnreachable)
 	})
 	return err
 }

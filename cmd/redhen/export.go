@@ -185,7 +185,7 @@ func (e *export) place(f api.Entry, into *target, create func(at string) error) 
 // mayCome reports whether to ask again may help.
 func mayCome(err error) bool {
 	said, ok := errors.AsType[*api.Error](err)
-	return ok && said.Sentence != space.Explain(space.ErrNotFound).String()
+	return ok && said.Sentence != space.Explain(space.ErrNotFound).String() && said.Sentence != space.Explain(space.ErrRotten).String()
 }
 
 // miss notes what is lacking, in the box's own words or the disk's.

@@ -277,6 +277,18 @@ func (v View) Search(text string, limit int) []Found {
 	return list
 }
 
+// FilesWith returns the paths of the files whose newest version is one of some contents that have chunks.
+func (v View) FilesWith(contents map[manifest.Print]bool) (paths []string) {
+	for top := range v.entries(Root) {
+		for path, e := range v.files(top) {
+			if e.Size > manifest.InlineMax && contents[v.content(e).Print()] {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
 // Outcome returns what became of a write, as long as it is remembered.
 func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
 	ok = v.get(writeKey(tableOutcomes, id), &out)

@@ -23,6 +23,8 @@ import (
 var (
 	// ErrMissing says that the chunk is not here.
 	ErrMissing = errors.New("chunk is not here")
+	// ErrOnlyCopy comes with ErrMissing or ErrDamaged from who knows that there is no other store to ask.
+	ErrOnlyCopy = errors.New("it was the only copy")
 	// ErrDamaged says that what lies under the chunk's name is not the chunk. It
 	// has been moved aside: the chunk is missing from now on, and may be put again.
 	ErrDamaged = errors.New("chunk is damaged")

@@ -100,7 +100,9 @@ func (c cards) try(row harm.Row, h harm.Harm) {
 	c.start(0)
 	works := c.works(files)
 	cell := row.Cells[harm.Away]
-	cell.Must = slices.DeleteFunc(slices.Clone(cell.Must), func(c status.Code) bool { return c == status.CodeBytesMissing }) // said after five minutes
+	if i := slices.Index(cell.Must, status.CodeBytesMissing); i >= 0 { // with friends, said after five minutes
+		cell.Must, cell.May = slices.Delete(slices.Clone(cell.Must), i, i+1), append(slices.Clone(cell.May), status.CodeBytesMissing)
+	}
 	c.wait("it is as the table says", func(context.Context) error {
 		return cell.Says(c.faults(), append(harm.Away.Usual(), ofThisMachine()...)...)
 	})

@@ -1,0 +1,100 @@
+package raftnode
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/kv"
+	"redhen/raftnode/manifest"
+)
+
+// What the only box of a circle owes, nobody will bring. So it need not wait to say which files are broken.
+
+// Broken returns the paths of the files whose newest version is known to lack bytes, by space; none
+// where the circle has another box. The caller must not change them.
+func (n *Node) Broken() map[ident.ShardID][]string {
+	if !n.noFriends() {
+		return nil
+	}
+	all := map[ident.ShardID][]string{}
+	for shard, rep := range n.held() {
+		if shard != ident.CircleShard && rep.failure() == nil {
+			all[shard] = rep.debt.brokenFiles()
+		}
+	}
+	return all
+}
+
+// brokenList is what brokenFiles found last.
+type brokenList struct {
+	mu      sync.Mutex // guards what follows, and is held while the state is read
+	paths   []string
+	unpaid  map[manifest.Print]bool
+	applied uint64
+	rest    time.Time // until then it is not read again
+}
+
+// brokenRest is how many times as long as a look at all files took the next one waits.
+const brokenRest = 20
+
+// brokenFiles returns the paths of the files whose contents could not be had.
+func (d *debt) brokenFiles() []string {
+	unpaid, applied, b := d.unpaid(), appliedIndex(d.rep.state), &d.broken
+	if len(unpaid) == 0 {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	begun := time.Now()
+	if begun.Before(b.rest) || applied == b.applied && maps.Equal(unpaid, b.unpaid) {
+		return b.paths
+	}
+	_ = d.rep.state.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
+		b.paths, b.unpaid, b.applied = catalog.View{Reader: r}.FilesWith(unpaid), unpaid, applied
+		return nil
+	})
+	b.rest = time.Now().Add(brokenRest * time.Since(begun))
+	return b.paths
+}
+
+func (d *debt) unpaid() map[manifest.Print]bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	prints := map[manifest.Print]bool{}
+	for _, o := range slices.Concat(d.queue, d.paying) {
+		if o.old {
+			prints[o.content.Print()] = true
+		}
+	}
+	return prints
+}
+
+// noteBroken has a file looked for whose chunk went without a trace.
+func (s *Space) noteBroken() {
+	if rep := s.here(); rep != nil && !rep.debt.owes() {
+		rep.debt.doubt()
+	}
+}
+
+// beyondMending counts the chunks that a state here names, and that are not here. Where others may still
+// bring them, only those count that were asked for in vain.
+func (n *Node) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) int {
+	alone, missing := n.noFriends(), map[chunk.Hash]bool{}
+	note := func(h chunk.Hash) {
+		if (alone || inVain[h]) && !n.cfg.Chunks.Has(h) {
+			missing[h] = true
+		}
+	}
+	for shard, rep := range n.held() {
+		if shard != ident.CircleShard && rep.failure() == nil && rep.debt.owes() {
+			rep.eachNeeded(ctx, note)
+		}
+	}
+	return len(missing)
+}
