@@ -18,18 +18,28 @@ import (
 
 func (n *Node) journalDir() string { return filepath.Join(n.cfg.Dir, statedir.Journals) }
 
-// copyDir is where the second copies lie: beside the states. So they outlive the directory of the first, and every
-// release removes them when the box begins anew.
-func (n *Node) copyDir() string { return filepath.Join(n.cfg.Dir, statedir.Shards) }
-
+// journalPaths puts each copy into another folder: one that every release removes when the box begins anew.
 func (n *Node) journalPaths(id ident.ShardID) journal.Paths {
-	return journal.Paths{filepath.Join(n.journalDir(), id.String()+statedir.DotDB), filepath.Join(n.copyDir(), id.String()+statedir.DotJournal)}
+	return journal.Paths{
+		filepath.Join(n.journalDir(), id.String()+statedir.DotDB),
+		filepath.Join(n.cfg.Dir, statedir.Chunks, id.String()+statedir.DotJournal),
+		filepath.Join(n.cfg.Dir, statedir.Shards, id.String()+statedir.DotJournal),
+	}
 }
 
 // asidePaths returns where the copies of a damaged journal are kept.
 func (n *Node) asidePaths(name string) journal.Paths {
 	first := filepath.Join(n.journalDir(), name)
-	return journal.Paths{first, first + statedir.DotOther}
+	return journal.Paths{first, first + statedir.DotThird, first + statedir.DotOther}
+}
+
+// journalNames lists the folder of journals; all copies of one that is kept aside count as its first.
+func (n *Node) journalNames() ([]string, error) {
+	names, err := n.cfg.FS.ReadDir(n.journalDir())
+	for i, name := range names {
+		names[i] = strings.TrimSuffix(strings.TrimSuffix(name, statedir.DotOther), statedir.DotThird)
+	}
+	return slices.Compact(names), err
 }
 
 // openJournals finds the journals on disk.
@@ -43,7 +53,7 @@ func (n *Node) openJournals() error {
 			return fmt.Errorf("journal of space %s: %w", id, err)
 		}
 	}
-	names, err := n.cfg.FS.ReadDir(n.journalDir())
+	names, err := n.journalNames()
 	if err != nil {
 		return fmt.Errorf("open journals: %w", err)
 	}
@@ -53,7 +63,8 @@ func (n *Node) openJournals() error {
 
 // journalsThere returns the spaces of whose journals there is a copy.
 func (n *Node) journalsThere() (ids []ident.ShardID, _ error) {
-	for dir, suffix := range map[string]string{n.journalDir(): statedir.DotDB, n.copyDir(): statedir.DotJournal} {
+	for _, like := range n.journalPaths(0) {
+		dir, suffix := filepath.Dir(like), filepath.Ext(like)
 		names, err := n.cfg.FS.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -101,23 +112,26 @@ func (s *Space) tellLost() {
 
 // putJournalAside gives a damaged journal a name that none has, whatever the clock shows.
 func (n *Node) putJournalAside(id ident.ShardID) error {
-	taken, err := n.cfg.FS.ReadDir(n.journalDir())
+	taken, err := n.journalNames()
 	if err != nil {
 		return err
 	}
 	var name string
-	for at := n.now().UnixMilli(); name == "" || slices.Contains(taken, name) || slices.Contains(taken, name+statedir.DotOther); at++ {
+	for at := n.now().UnixMilli(); name == "" || slices.Contains(taken, name); at++ {
 		name = fmt.Sprintf("%s%s%d", id, damagedMark, at)
 	}
 	for i, from := range n.journalPaths(id) {
 		if err := n.cfg.FS.Rename(from, n.asidePaths(name)[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
+		if err := errors.Join(n.cfg.FS.SyncDir(n.journalDir()), n.cfg.FS.SyncDir(filepath.Dir(from))); err != nil {
+			return err
+		}
 	}
-	return errors.Join(n.cfg.FS.SyncDir(n.journalDir()), n.cfg.FS.SyncDir(n.copyDir()))
+	return nil
 }
 
-// recopied reports whether one copy of the journal was damaged, and was made again from the other.
+// recopied reports whether a copy of the journal was damaged, and was made again from another.
 func (s *Space) recopied() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,10 +158,7 @@ type DamagedJournal struct {
 // readDamaged finds the damaged journals among the files, and takes up what can be read of them: while one is
 // there, it is the record of these writes, as the log is of those in openTails.
 func (n *Node) readDamaged(names []string) {
-	for i, name := range names {
-		names[i] = strings.TrimSuffix(name, statedir.DotOther)
-	}
-	for _, name := range slices.Compact(names) {
+	for _, name := range names {
 		base, _, isDamaged := strings.Cut(name, damagedMark)
 		id, err := ident.ParseShardID(base)
 		if !isDamaged || err != nil {

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/kv"
 )
 
-// damagedJournal has a box accept three writes apart, of which its disk then damages the second in both copies.
+// damagedJournal has a box accept three writes apart, of which its disk then damages the second in all copies.
 func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 	t.Helper()
 	n.following(space, boxNamed(t, "other").BoxID())
@@ -111,7 +111,7 @@ func TestAJournalOutlivesItsDirectory(t *testing.T) {
 		n.following(7, boxNamed(t, "other").BoxID())
 		time.Sleep(apartAfter + time.Second)
 		_, _, err := n.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
-		if err := errors.Join(err, n.end(), os.RemoveAll(n.journalDir())); err != nil {
+		if err := errors.Join(err, n.end(), os.RemoveAll(n.journalDir()), os.Remove(n.journalPaths(7)[2])); err != nil {
 			t.Fatal(err)
 		}
 		n.start()

@@ -19,6 +19,7 @@ func TestASettledWriteComesBackWhenItsBytesAreGone(t *testing.T) {
 		c := w.c.Box("c")
 		file := filepath.Join(c.Dir(), "journal", w.files.String()+".db")
 		second := filepath.Join(c.Dir(), "shards", w.files.String()+".journal")
+		third := filepath.Join(c.Dir(), "chunks", w.files.String()+".journal")
 		w.c.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
 		time.Sleep(time.Minute)
 		if _, kept, err := c.Put(w.ctx, w.files, "f0", body(2)); err != nil || kept != 1 {
@@ -26,7 +27,7 @@ func TestASettledWriteComesBackWhenItsBytesAreGone(t *testing.T) {
 		}
 		var before []byte
 		onDisk := func(fn func([]byte)) {
-			if err := errors.Join(c.Disk.Alter(file, fn), c.Disk.Alter(second, fn)); err != nil {
+			if err := errors.Join(c.Disk.Alter(file, fn), c.Disk.Alter(second, fn), c.Disk.Alter(third, fn)); err != nil {
 				w.Fatal(err)
 			}
 		}

@@ -78,6 +78,7 @@ func Kinds() []Kind {
 
 		{Name: "journal", Pattern: Journals + "/*" + DotDB, What: "the writes to a space that are not decided yet"},
 		{Name: "journal copy", Pattern: shard + DotJournal, What: "the same bytes as a journal"},
+		{Name: "third journal", Pattern: Chunks + "/*" + DotJournal, What: "those bytes once more, for which no answer waits"},
 		{Name: "journal aside", Pattern: Journals + "/*" + DotDB + aside, What: "a journal that was found damaged"},
 
 		{Name: "chunk", Pattern: hashes + "/*", What: "bytes of files, named by their hash"},

@@ -84,9 +84,10 @@ const (
 	DotTheirs = ".theirs"
 	DotMine   = ".mine" // behind DotTheirs
 
-	// the second copy of a journal: a shard, in Shards; kept aside, the name of the first
+	// the copies of a journal: a shard, in Shards and in Chunks; kept aside, the name of the first
 	DotJournal = ".journal"
 	DotOther   = ".other"
+	DotThird   = ".third"
 
 	// the name of a state
 	DotSecond   = ".second"

@@ -12,8 +12,10 @@ import (
 )
 
 // Paths names the copies of one journal: files with the same bytes, best in different directories.
+// An Append waits for the disk to have the first and the last; those between reach it when the system writes them.
 //
-// Invariant: the first is made before the others and removed after them. So it is never missing without damage.
+// Invariant: they are made in their order, and removed against it. So the first is never missing without
+// damage, and one in which a power cut has left holes has the last beside it, of its generation.
 type Paths []string
 
 // fresh returns the names under which new files are filled.
@@ -86,6 +88,14 @@ func (cs copies) Put(b []byte, at int64) error {
 		_, err := f.WriteAt(b, at)
 		return err
 	})
+}
+
+// awaited returns those for which an Append waits.
+func (cs copies) awaited() copies {
+	if len(cs) <= 2 {
+		return cs
+	}
+	return copies{cs[0], cs[len(cs)-1]}
 }
 
 func (cs copies) Sync() error { return cs.each(vfs.File.Sync) }

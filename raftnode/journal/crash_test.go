@@ -107,7 +107,7 @@ func crash(t *testing.T, seed uint64, rounds int) {
 	d.Garbage(seed%2 == 0)
 	for round := range rounds {
 		d.CutAt(1 + rng.IntN(120))
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		if err == nil {
 			b.check(t, j)
 			err = b.work(j, rng, 20)
@@ -116,7 +116,7 @@ func crash(t *testing.T, seed uint64, rounds int) {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		d.Restart()
-		if j, err = Open(d, both(testPath), quiet()); err != nil {
+		if j, err = Open(d, pathsOf(testPath), quiet()); err != nil {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		b.check(t, j)
@@ -148,7 +148,7 @@ func TestConfirmedWritesSurvivePowerCuts(t *testing.T) {
 func TestPowerCutsWhileTheFileIsWrittenAnew(t *testing.T) {
 	for cut := 1; cut < 30; cut++ {
 		d := vfstest.New(uint64(cut))
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		must(t, err)
 		var want []uint64
 		for n := range uint64(300) {
@@ -178,13 +178,13 @@ func TestTheCrashTestCanFail(t *testing.T) {
 	lost := 0
 	for seed := range uint64(20) {
 		d := vfstest.New(seed)
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		must(t, err)
 		must(t, j.Append(write(1)))
 		d.LyingSync(true)
 		must(t, j.Append(write(2)))
 		d.Restart()
-		if j, err = Open(d, both(testPath), quiet()); err != nil || j.Len() != 2 {
+		if j, err = Open(d, pathsOf(testPath), quiet()); err != nil || j.Len() != 2 {
 			lost++
 		}
 	}
@@ -203,7 +203,7 @@ func TestWhatLiesBehindATornEndNeverComesBack(t *testing.T) {
 	for _, w := range writes(2, 3) { // the power goes before the sync of both
 		must(t, j.file.append([]record{{kindWrite, wire.MustMarshal(w)}}))
 	}
-	for _, path := range both(testPath) {
+	for _, path := range pathsOf(testPath) {
 		must(t, d.Alter(path, func(b []byte) { clear(b[hole : hole+block]) }))
 	}
 
@@ -216,7 +216,7 @@ func TestWhatLiesBehindATornEndNeverComesBack(t *testing.T) {
 func TestEveryOperationMayFail(t *testing.T) {
 	for n := 1; n < 50; n++ {
 		d, b := vfstest.New(uint64(n)), newBook()
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		must(t, err)
 		d.FailAt(n, syscall.EIO)
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
@@ -243,7 +243,7 @@ func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
 	}
 	for room := int64(0); room < 40*vfstest.Sector; room += step {
 		d, b := vfstest.New(uint64(room)), newBook()
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		must(t, err)
 		rng := rand.New(rand.NewPCG(uint64(room), 3))
 		must(t, b.work(j, rng, 3))
@@ -273,7 +273,7 @@ func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
 	}
 }
 
-// A bit that flips in what was confirmed, in both copies, is damage or costs nothing.
+// A bit that flips in what was confirmed, in all copies, is damage or costs nothing.
 func TestRotIsDamage(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTest(t, d, testPath)
@@ -285,11 +285,11 @@ func TestRotIsDamage(t *testing.T) {
 	damaged := 0
 	for at := int64(0); at < end; at += 19 {
 		d := d.Clone(uint64(at))
-		for _, path := range both(testPath) {
+		for _, path := range pathsOf(testPath) {
 			must(t, d.Flip(path, at, uint(at)))
 		}
 		before := content(t, d)
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		switch {
 		case errors.Is(err, ErrDamaged):
 			damaged++
@@ -308,7 +308,7 @@ func TestRotIsDamage(t *testing.T) {
 	for name, b := range map[string][]byte{"empty": {}, "nonsense": []byte(strings.Repeat("x", 5000))} {
 		path := filepath.Join(t.TempDir(), "space.db")
 		must(t, os.WriteFile(path, b, 0o600))
-		if _, err := Open(vfs.OS{}, both(path), quiet()); !errors.Is(err, ErrDamaged) {
+		if _, err := Open(vfs.OS{}, pathsOf(path), quiet()); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s file: %v", name, err)
 		}
 	}
@@ -351,7 +351,7 @@ func TestKillNine(t *testing.T) {
 			}
 		}
 		cmd.Wait()
-		j, err := Open(vfs.OS{}, both(path), quiet())
+		j, err := Open(vfs.OS{}, pathsOf(path), quiet())
 		must(t, err)
 		got := pending(t, j)
 		if uint64(len(got)) < last || got[last-1] != last {
@@ -363,7 +363,7 @@ func TestKillNine(t *testing.T) {
 
 // appendForEver appends one write after the other and prints those confirmed.
 func appendForEver(path string) {
-	j, err := Open(vfs.OS{}, both(path), quiet())
+	j, err := Open(vfs.OS{}, pathsOf(path), quiet())
 	if err != nil {
 		panic(err)
 	}

@@ -156,12 +156,14 @@ func (f *file) write(b []byte) error {
 	return err
 }
 
-// sync makes every batch durable.
-func (f *file) sync() error {
+// sync makes every batch durable, in all copies.
+func (f *file) sync() error { return f.syncOnly(f.f) }
+
+func (f *file) syncOnly(cs copies) error {
 	if f.stopped != nil || f.f == nil {
 		return f.stopped
 	}
-	if err := f.f.Sync(); err != nil {
+	if err := cs.Sync(); err != nil {
 		return f.stop(err)
 	}
 	f.synced = f.number

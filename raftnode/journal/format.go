@@ -30,6 +30,7 @@ import (
 const (
 	magic     = "redhen journal 1"
 	block     = 4096
+	sector    = 512 // a power cut or a full disk leaves no part of one
 	ahead     = 16 * block
 	headSize  = len(magic) + 8 + 4
 	batchHead = 8 + 8 + 8 + 4

@@ -31,7 +31,7 @@ func FuzzOpen(f *testing.F) {
 		must(t, err)
 		_, err = file.WriteAt(b, 0)
 		must(t, err)
-		j, err := Open(d, both(testPath), quiet())
+		j, err := Open(d, pathsOf(testPath), quiet())
 		if errors.Is(err, ErrDamaged) {
 			return
 		}

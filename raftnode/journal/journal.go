@@ -155,7 +155,7 @@ func (j *Journal) remove(id catalog.WriteID) bool {
 }
 
 // Append accepts the writes, all or none, in their order; on return they are on disk. Concurrent
-// callers share one sync of each copy. A write that is in the journal already stays where it is.
+// callers share the syncs. A write that is in the journal already stays where it is.
 func (j *Journal) Append(ws ...catalog.Write) error {
 	if len(ws) == 0 {
 		return nil
@@ -225,7 +225,7 @@ func (j *Journal) write(resolved []catalog.WriteID, bodies [][]byte) error {
 	if err := j.file.append(resolvedAndWrites(resolved, bodies)); err != nil {
 		return err
 	}
-	return j.file.sync()
+	return j.file.syncOnly(j.file.f.awaited())
 }
 
 func resolvedAndWrites(resolved []catalog.WriteID, bodies [][]byte) []record {

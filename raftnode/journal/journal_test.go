@@ -18,9 +18,9 @@ import (
 
 const testPath = "journal/space.db"
 
-// both names the two copies of a journal.
-func both(first string) Paths {
-	return Paths{first, filepath.Join(filepath.Dir(first)+"-copies", "space")}
+// pathsOf names the copies of a journal.
+func pathsOf(first string) Paths {
+	return Paths{first, first + "-between", filepath.Join(filepath.Dir(first)+"-copies", "space")}
 }
 
 // write is the n-th write of a test.
@@ -40,7 +40,7 @@ func writes(ns ...uint64) (ws []catalog.Write) {
 
 func openTest(t *testing.T, d vfs.FS, path string) *Journal {
 	t.Helper()
-	j, err := Open(d, both(path), slog.New(slog.NewTextHandler(t.Output(), nil)))
+	j, err := Open(d, pathsOf(path), slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestWritesStayInOrderUntilResolved(t *testing.T) {
 
 func TestOpenOnTheOperatingSystem(t *testing.T) {
 	path := filepath.Join(t.TempDir(), testPath)
-	j, err := Open(vfs.OS{}, both(path), nil)
+	j, err := Open(vfs.OS{}, pathsOf(path), nil)
 	must(t, err)
 	must(t, j.Append(writes(1)...))
 	must(t, j.Close())
@@ -113,7 +113,7 @@ func TestOpenOnTheOperatingSystem(t *testing.T) {
 	if err := j.Resolve(id(1)); !errors.Is(err, ErrClosed) {
 		t.Errorf("resolve: %v", err)
 	}
-	if j, err = Open(vfs.OS{}, both(path), nil); err != nil {
+	if j, err = Open(vfs.OS{}, pathsOf(path), nil); err != nil {
 		t.Fatal(err)
 	}
 	defer j.Close()
@@ -195,7 +195,7 @@ func TestConcurrentAppendsShareASync(t *testing.T) {
 		close(gate)
 		wg.Wait()
 		if d.syncs != 2*2 {
-			t.Errorf("%d syncs for the first and the 19 who came during it, want 2 of each copy", d.syncs)
+			t.Errorf("%d syncs for the first and the 19 who came during it, want 2 of the first copy and 2 of the last", d.syncs)
 		}
 		want := make([]uint64, 20)
 		for i := range want {
@@ -205,7 +205,7 @@ func TestConcurrentAppendsShareASync(t *testing.T) {
 	})
 }
 
-// One small write is two blocks and one sync of each copy; and a file whose writes are settled stays small.
+// One small write is two blocks in each copy, and two syncs; and a file whose writes are settled stays small.
 func TestTheFileStaysSmall(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTest(t, d, testPath)
@@ -220,10 +220,10 @@ func TestTheFileStaysSmall(t *testing.T) {
 	if syncs := after.Syncs - before.Syncs; syncs > 2*(2000+40) {
 		t.Errorf("%d syncs for 2000 writes", syncs)
 	}
-	if bytes := (after.Bytes - before.Bytes) / 2000; bytes > 2*5*block {
+	if bytes := (after.Bytes - before.Bytes) / 2000; bytes > 3*5*block {
 		t.Errorf("%d bytes to the disk for each write", bytes)
 	}
-	if d.Used() > 3*slack {
+	if d.Used() > 4*slack {
 		t.Errorf("file of %d bytes", d.Used())
 	}
 	wantPending(t, j, 1, 1999, 2000)
@@ -265,7 +265,7 @@ func TestALargeJournalIsReadBack(t *testing.T) {
 func TestOpenFailsWhereItCannotBe(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "journal"), nil, 0o600))
-	if _, err := Open(vfs.OS{}, both(filepath.Join(dir, testPath)), nil); err == nil || errors.Is(err, ErrDamaged) {
+	if _, err := Open(vfs.OS{}, pathsOf(filepath.Join(dir, testPath)), nil); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("in a file: %v", err)
 	}
 }

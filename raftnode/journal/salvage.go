@@ -68,6 +68,8 @@ func (s *scan) replay(met map[catalog.WriteID]bool) (ws []catalog.Write, damage 
 		damage = fmt.Errorf("%w: %w", ErrDamaged, s.unread)
 	case n < s.synced:
 		damage = fmt.Errorf("%w: batch %d was synced and cannot be read", ErrDamaged, n)
+	case s.cut:
+		damage = fmt.Errorf("%w: its end is cut off", ErrDamaged)
 	default:
 		numbers = numbers[:n]
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"syscall"
 
 	"redhen/raftnode/vfs"
 )
@@ -23,6 +24,7 @@ type scan struct {
 	receipts   []receipt
 	end, size  int64
 	untidy     bool  // it is not just batches in their order, and then zeros
+	cut        bool  // it ends within a sector, and not in the zeros ahead
 	unread     error // the disk did not give a part
 }
 
@@ -31,6 +33,10 @@ func scanFile(fsys vfs.FS, path string) (*scan, error) {
 	s := &scan{batches: map[uint64][]byte{}, end: block}
 	f, err := fsys.OpenFile(path, os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	}
+	if errors.Is(err, syscall.EIO) {
+		s.there, s.unread = true, err
 		return s, nil
 	}
 	if err != nil {
@@ -45,6 +51,7 @@ func scanFile(fsys vfs.FS, path string) (*scan, error) {
 	for at := int64(block); at < s.size; {
 		at += s.step(f, at)
 	}
+	s.cut = s.size%sector != 0 && (s.untidy || s.size < s.end)
 	return s, nil
 }
 
@@ -108,7 +115,7 @@ func (ss scans) there() bool { return slices.ContainsFunc(ss, func(s *scan) bool
 // alike reports whether all copies say the same, and can be appended to.
 func (ss scans) alike() bool {
 	return !slices.ContainsFunc(ss, func(s *scan) bool {
-		return !s.headed || s.untidy || s.generation != ss[0].generation || !maps.EqualFunc(s.batches, ss[0].batches, bytes.Equal)
+		return !s.headed || s.untidy || s.cut || s.generation != ss[0].generation || !maps.EqualFunc(s.batches, ss[0].batches, bytes.Equal)
 	})
 }
 
@@ -120,7 +127,7 @@ func (ss scans) merged() (all scans) {
 		}
 		i := slices.IndexFunc(all, func(m *scan) bool { return m.generation == s.generation })
 		if i < 0 {
-			i, all = len(all), append(all, &scan{generation: s.generation, batches: map[uint64][]byte{}, unread: s.unread})
+			i, all = len(all), append(all, &scan{generation: s.generation, batches: map[uint64][]byte{}, unread: s.unread, cut: true})
 		}
 		m := all[i]
 		for n, records := range s.batches {
@@ -129,6 +136,7 @@ func (ss scans) merged() (all scans) {
 			}
 		}
 		m.synced, m.receipts = max(m.synced, s.synced), append(m.receipts, s.receipts...)
+		m.cut = m.cut && s.cut
 		if s.unread == nil {
 			m.unread = nil
 		}
@@ -139,9 +147,9 @@ func (ss scans) merged() (all scans) {
 // harmed reports whether a copy lacks what no power cut takes. A later one that is missing or behind
 // is not: a release that knows the first alone may have run.
 func (ss scans) harmed() bool {
-	first := ss[0]
+	first, last := ss[0], ss[len(ss)-1]
 	return slices.ContainsFunc(ss, func(s *scan) bool {
-		return s.there && (!first.there || !s.headed || s.unbroken() < s.synced ||
+		return s.there && (!first.there || !s.headed || s.cut || (s == first || s == last) && s.unbroken() < s.synced ||
 			s.generation == first.generation && first.unbroken() < s.synced)
 	})
 }
