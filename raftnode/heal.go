@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -27,17 +28,21 @@ var (
 	ErrLogLost = errors.New("the raft log is damaged")
 )
 
+// errUnhealed marks the trouble of a step that is tried again: the disk may be full.
+var errUnhealed = errors.New("not healed yet")
+
 // serviceState is the service by which a box asks another for a shard's state.
 const serviceState = "redhen/state/1"
 
 // stateCall asks for the state of a shard that has applied at least an index;
 // with Placement alone, for where its replicas should be; with Log, for where the log
-// of the replica there ends.
+// of the replica there ends; with Left, from level 2 on, for what is left where there is no state either.
 type stateCall struct {
 	Shard     ident.ShardID `cbor:"1,keyasint"`
 	AtLeast   uint64        `cbor:"2,keyasint,omitempty"`
 	Placement bool          `cbor:"3,keyasint,omitempty"`
 	Log       bool          `cbor:"4,keyasint,omitempty"`
+	Left      bool          `cbor:"5,keyasint,omitempty"`
 }
 
 // stateReply offers a copy of the state as a file, or tells the placement.
@@ -47,6 +52,7 @@ type stateReply struct {
 	Index     uint64              `cbor:"3,keyasint,omitempty"`
 	Placement directory.Placement `cbor:"4,keyasint"`
 	End       logEnd              `cbor:"5,keyasint"`
+	Left      []snapshotRef       `cbor:"6,keyasint,omitempty"`
 }
 
 func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Stream) {
@@ -67,6 +73,10 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 		return
 	}
 	rep := n.replica(q.Shard)
+	if q.Left && rep != nil && n.mayHold(rep, from) {
+		n.reply(s, rep.offerLeft())
+		return
+	}
 	if q.Log {
 		switch {
 		case rep == nil:
@@ -140,8 +150,34 @@ func (n *Node) reopen(rep *replica) {
 		}
 		// What the old group gave to the log comes before what the new one reads of it.
 		n.cfg.Log.Submit(raftlog.Write{Shard: rep.shard, Done: func(error) {
-			n.mail.put(func() { n.replaceReplica(rep, rep.id) })
+			n.mail.put(func() { n.openLater(rep, rep.id, 0) })
 		}})
+	})
+}
+
+// openLater is replaceReplica beside the loop, for to restore a state may take minutes, and as often as it takes.
+func (n *Node) openLater(rep *replica, id ident.ReplicaID, after time.Duration) {
+	n.spawn(func(ctx context.Context) {
+		pause(ctx, after)
+		for rep.shard != ident.CircleShard && ctx.Err() == nil && errors.Is(n.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
+			pause(ctx, retryMin) // a space is restored with the circle's records
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		fresh, err := openReplica(n, rep.shard, id)
+		taken := make(chan struct{})
+		n.mail.put(func() {
+			n.follow(rep, id, fresh, err)
+			close(taken)
+		})
+		select {
+		case <-taken:
+		case <-ctx.Done():
+			if fresh != nil {
+				fresh.state.Close() // the loop has ended
+			}
+		}
 	})
 }
 
@@ -149,16 +185,29 @@ func (n *Node) reopen(rep *replica) {
 func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 	rep.enter(ended)
 	fresh, err := openReplica(n, rep.shard, id)
-	if err == nil {
-		n.mu.Lock()
-		n.replicas[rep.shard] = fresh
-		n.mu.Unlock()
-		err = n.startGroup(fresh)
-	}
+	n.follow(rep, id, fresh, err)
+}
+
+// follow has rep followed by what openReplica returned; on the loop.
+func (n *Node) follow(rep *replica, id ident.ReplicaID, fresh *replica, err error) {
+	rep.enter(ended)
 	if err != nil {
+		if fresh != nil {
+			fresh.end()
+			err = errors.Join(err, fresh.state.Close())
+		}
+		n.trouble(rep.shard, fmt.Errorf("%w: %w", errUnhealed, err))
+		n.openLater(rep, id, restoreRetry)
+		return
+	}
+	n.mu.Lock()
+	n.replicas[rep.shard] = fresh
+	n.mu.Unlock()
+	if err := n.startGroup(fresh); err != nil {
 		n.trouble(rep.shard, err)
 		return
 	}
+	n.overcome(rep.shard, errUnhealed)
 	n.overcome(rep.shard, kv.ErrDamaged)
 	n.overcome(rep.shard, kv.ErrClosed)
 	rep.changed()
@@ -169,6 +218,7 @@ func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 // votes are whole: it goes on under its number once it has a state again.
 func (n *Node) rebuild(ctx context.Context, rep *replica) {
 	path := rep.path + statedir.DotRebuilt
+	pool := time.Now().Add(rep.poolAfter())
 	for began := time.Now(); ctx.Err() == nil; {
 		index, err := n.fetchState(ctx, rep, path)
 		if err == nil {
@@ -178,6 +228,12 @@ func (n *Node) rebuild(ctx context.Context, rep *replica) {
 		if time.Since(began) > restoreRetry && rep.mayRestore() {
 			n.mail.put(func() { n.reopen(rep) })
 			return
+		}
+		if time.Now().After(pool) {
+			if n.pool(ctx, rep) {
+				return
+			}
+			pool = time.Now().Add(rep.poolAfter())
 		}
 		n.log.Info("state not to be had now", "shard", rep.shard, "err", err)
 		select {
@@ -229,18 +285,15 @@ func (n *Node) rebuilt(rep *replica, path string, index uint64) {
 	if n.replica(rep.shard) != rep {
 		return // its space was removed meanwhile
 	}
-	err := rep.beginReset(index)
-	if err == nil {
-		err = rep.state.Replace(path)
-	}
-	if err == nil && !rep.logGoesOn() {
-		err = n.keepLogged(rep)
-	}
-	if err == nil {
-		err = rep.state.Close()
-	}
-	if err != nil {
-		n.trouble(rep.shard, err)
+	err := inOrder([]func() error{
+		func() error { return n.keepLogged(rep, path) },
+		func() error { return rep.beginReset(index) },
+		func() error { return rep.state.Replace(path) },
+	})
+	if err = errors.Join(err, rep.state.Close()); err != nil {
+		n.trouble(rep.shard, fmt.Errorf("%w: %w", errUnhealed, err))
+		n.endGroup(rep)
+		n.openLater(rep, rep.id, restoreRetry)
 		return
 	}
 	n.log.Info("state fetched again", "shard", rep.shard, "index", index)
@@ -250,15 +303,23 @@ func (n *Node) rebuilt(rep *replica, path string, index uint64) {
 
 // keepLogged puts into the journal what the log here has and the state that was fetched has not decided: it is of
 // another era, perhaps, and the log is about to begin anew.
-func (n *Node) keepLogged(rep *replica) error {
+func (n *Node) keepLogged(rep *replica, path string) error {
 	if rep.shard == ident.CircleShard {
 		return nil
+	}
+	theirs, err := kv.Open(path)
+	if err != nil {
+		return err
+	}
+	defer theirs.Close()
+	if o, err := rep.over(theirs); err != nil || o.logGoesOn() {
+		return err
 	}
 	ws, err := n.logged(rep)
 	if err != nil {
 		return err
 	}
-	err = rep.state.View(func(r kv.Reader) error {
+	err = theirs.View(func(r kv.Reader) error {
 		ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return catalog.View{Reader: r}.Decided(w.ID) })
 		return nil
 	})

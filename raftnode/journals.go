@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -85,7 +86,6 @@ func (s *Space) takeUpJournal() error {
 	err := s.openJournal()
 	if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
 		s.n.log.Error("journal damaged", "space", s.id, "err", err)
-		s.tellLost()
 		return s.n.putJournalAside(s.id)
 	}
 	if err != nil {
@@ -98,16 +98,18 @@ func (s *Space) takeUpJournal() error {
 	return nil
 }
 
-// tellLost has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
-func (s *Space) tellLost() {
-	left, _ := journal.Salvage(s.n.cfg.FS, s.n.journalPaths(s.id)) // readDamaged says why not
-	names := slices.DeleteFunc(left.Lost, func(name string) bool { return name == "" })
-	_ = s.n.Directory(func(v directory.View) error { // without a circle there is no diary
-		if space, ok := v.Space(s.id); ok && len(names) > 0 {
-			s.n.room.untold.add(tiding{directory.NotSent, space.Owner}, names...)
-		}
+// tellNotSent has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
+// The diary needs the friends, who may be away for many starts: each says it under the same ID.
+func (n *Node) tellNotSent(ctx context.Context, d DamagedJournal) error {
+	row := directory.Named{Fate: directory.NotSent, Names: slices.Compact(slices.Sorted(slices.Values(d.Lost)))}
+	if row.Names = slices.DeleteFunc(row.Names, func(name string) bool { return name == "" }); len(row.Names) == 0 {
 		return nil
-	})
+	}
+	var err error
+	if row.Whose, err = n.whose(ctx, d.Space); err == nil && row.Whose != "" {
+		_, err = n.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, n.cfg.Box, d.File)), Diary: row.Entry()})
+	}
+	return err
 }
 
 // putJournalAside gives a damaged journal a name that none has, whatever the clock shows.
@@ -184,7 +186,9 @@ func (n *Node) readDamaged(names []string) {
 			p.lagging, p.promised = true, w.Promised || w.Level == 0 // as from a whole journal
 			s.pending = append(s.pending, p)
 		}
-		n.damaged = append(n.damaged, DamagedJournal{Space: id, File: name, Read: len(ws), Lost: left.Lost})
+		d := DamagedJournal{Space: id, File: name, Read: len(ws), Lost: left.Lost}
+		n.damaged = append(n.damaged, d)
+		n.untilTold(func(ctx context.Context) error { return n.tellNotSent(ctx, d) })
 	}
 }
 

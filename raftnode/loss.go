@@ -22,7 +22,7 @@ import (
 )
 
 // A state of which only a part could be read is repaired, and gets all that the log has. It is not what the
-// entries led to: where no other box holds the shard it becomes the state all the same, and a note names what is
+// entries led to: where no other box has a state it becomes the state all the same, and a note names what is
 // lost. Else it stands in (standin.go).
 
 // restoreInPart goes on with a file that was salvaged.
@@ -54,7 +54,7 @@ type partial struct {
 	rep   *replica
 	from  logEnd // where it was read
 	lost  []string
-	alone bool // no other box holds the shard
+	alone bool // no other box has a state of the shard
 }
 
 func (p *partial) repair(tx kv.Writer) error {
@@ -74,7 +74,7 @@ func (p *partial) repair(tx kv.Writer) error {
 		return err
 	}
 	if r.shard != ident.CircleShard {
-		p.alone = r.n.holdsAlone(r.shard, m)
+		p.alone = r.n.holdsAlone(r.shard, m) || r.pooled != nil && m.boxes[r.id] != "" && r.logReaches(p.from.Index)
 	} else if err := p.finishCircle(tx, &m); err != nil {
 		return err
 	}
@@ -185,27 +185,43 @@ func (n *Node) heedLoss(rep *replica) {
 	n.mu.Lock()
 	n.damaged = append(slices.DeleteFunc(n.damaged, func(old DamagedJournal) bool { return old.File == d.File }), d)
 	n.mu.Unlock()
+	n.untilTold(func(ctx context.Context) error { return n.tellLoss(ctx, rep.shard, when, lost) })
+}
+
+// untilTold has the diary told something once the Node runs, in as many tries as that takes.
+func (n *Node) untilTold(tell func(context.Context) error) {
 	n.spawn(func(ctx context.Context) {
-		for ctx.Err() == nil && n.tellLoss(ctx, rep.shard, when, lost) != nil {
-			pause(ctx, debtRetry)
+		select {
+		case <-n.started:
+		case <-ctx.Done():
+		}
+		for ctx.Err() == nil && tell(ctx) != nil {
+			pause(ctx, retryMax)
 		}
 	})
 }
 
-// tellLoss tells the owner of a space; of the circle's records, the keeper.
-func (n *Node) tellLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) error {
+// whose returns the owner of a space; for the circle's records, the keeper. Empty: nobody.
+func (n *Node) whose(ctx context.Context, shard ident.ShardID) (who ident.AccountID, err error) {
+	ctx, end := context.WithTimeout(ctx, offerFor) // the replica for which Recall waits may be replaced
+	defer end()
 	if err := n.Recall(ctx); err != nil {
-		return err
+		return "", err
 	}
-	row := directory.Loss{Space: shard}
-	err := n.Directory(func(v directory.View) error {
+	err = n.Directory(func(v directory.View) error {
 		space, _ := v.Space(shard)
-		if row.Whose = space.Owner; shard == ident.CircleShard && v.Roster() != nil {
+		if who = space.Owner; shard == ident.CircleShard && v.Roster() != nil {
 			box, _ := v.Roster().Box(n.cfg.Box)
-			row.Whose = box.Keeper
+			who = box.Keeper
 		}
 		return nil
 	})
+	return who, err
+}
+
+func (n *Node) tellLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
+	row := directory.Loss{Space: shard}
+	row.Whose, err = n.whose(ctx, shard)
 	for i := 0; err == nil && row.Whose != "" && i < maxLossRows && (i == 0 || len(lost) > 0); i++ {
 		some := min(len(lost), directory.MaxLoss)
 		if row.Paths, lost = lost[:some], lost[some:]; i == maxLossRows-1 {

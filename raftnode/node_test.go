@@ -33,7 +33,9 @@ func inCircle(t *testing.T, names []string, fn func(t *testing.T, ctx context.Co
 }
 
 func inCircleOf(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
-	cfg.Seed, cfg.Logger = 1, logger()
+	if cfg.Seed = 1; cfg.Logger == nil {
+		cfg.Logger = logger()
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := raftnodetest.New(t, cfg)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

@@ -78,8 +78,8 @@ func (n *Node) turnBack() error {
 		return nil
 	}
 	circle := filepath.Join(n.cfg.Dir, statedir.Shards, ident.CircleShard.String()+"-*")
-	states, _ := filepath.Glob(circle + statedir.DotDB) // the patterns are good ones
-	branches, _ := filepath.Glob(circle + statedir.DotBranch)
+	states, _ := statedir.Glob(circle + statedir.DotDB) // the patterns are good ones
+	branches, _ := statedir.Glob(circle + statedir.DotBranch)
 	if len(states) > 0 || len(branches) != 1 {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (n *Node) theirsCount(id ident.ReplicaID) (counted bool) {
 
 // dropDamagedTheirs removes fetched states that do not open. A space without one is compared later.
 func (n *Node) dropDamagedTheirs() {
-	files, _ := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs)) // the pattern is a good one
+	files, _ := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs)) // the pattern is a good one
 	for _, path := range files {
 		theirs, err := kv.Open(path)
 		if err == nil {

@@ -48,6 +48,9 @@ type replica struct {
 	// Set by openState.
 	standIn    *replica // answers people here while the state is damaged; nil: nothing does
 	unrestored error    // why what this box has of the state could not be used
+	pooled     []string // the other holders' files, if this box goes first (pool.go); else nil
+
+	gathered []string // those files, for the replica that follows; set on the loop as this one ends
 
 	seconded atomic.Pointer[seconded]
 	salvaged struct { // what readableTail returns

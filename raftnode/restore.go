@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -39,6 +38,10 @@ func (r *replica) openState() (err error) {
 		if _, err := setAside(r.path, r.n.now()); err != nil {
 			return err
 		}
+	}
+	if before := r.n.replica(r.shard); before != nil {
+		r.pooled, before.gathered = before.gathered, nil
+		defer removeFiles(r.pooled)
 	}
 	if r.unrestored = r.restore(had); r.unrestored != nil {
 		r.n.log.Warn("restore state", "shard", r.shard, "err", r.unrestored)
@@ -83,6 +86,16 @@ func claimedEnd(path string) (at logEnd) {
 	return at
 }
 
+// asideIsAhead reports whether the state that was set aside last, perhaps by an earlier try, has more than the log.
+func (r *replica) asideIsAhead() bool {
+	asides := r.asides()
+	if len(asides) == 0 {
+		return false
+	}
+	at := claimedEnd(asides[0])
+	return at.Index > r.logEnd().Index && !r.logDenies(at)
+}
+
 // logReaches reports whether nothing behind an index was cut from the log.
 func (r *replica) logReaches(index uint64) bool {
 	first, err := r.log.FirstIndex()
@@ -104,7 +117,7 @@ func (r *replica) logDenies(at logEnd) bool {
 
 // asides returns the states of this replica that were set aside, the last one first.
 func (r *replica) asides() []string {
-	paths, _ := filepath.Glob(r.path + statedir.DotDamaged + "*") // the pattern is right
+	paths, _ := statedir.Glob(r.path + statedir.DotDamaged + "*") // the pattern is right
 	slices.Reverse(paths)
 	return paths
 }
@@ -123,19 +136,23 @@ func (r *replica) dropAsides(keep int) (err error) {
 
 // restore puts a file in the place of the state, if it can. Had is where that said it was.
 func (r *replica) restore(had logEnd) error {
-	logWhole := had.Index <= r.logEnd().Index
+	logWhole := had.Index <= r.logEnd().Index && !r.asideIsAhead()
 	if logWhole && r.logHas(verified(r.secondPath())) {
 		return r.restored(r.secondPath(), "second copy") // which takes no room
 	}
 	path := r.path + statedir.DotSnapshot + "salvaged" // a start removes it
 	defer os.Remove(path)
-	if first := r.firstMembers(); logWhole && first != nil && r.logHas(logEnd{Index: 1, Term: 1}) {
+	first, err := r.firstMembers()
+	if err != nil {
+		return err
+	}
+	if logWhole && first != nil && r.logHas(logEnd{Index: 1, Term: 1}) {
 		if err := writeFirst(path, *first); err != nil {
 			return err
 		}
 		return r.restored(path, "log")
 	}
-	from := slices.DeleteFunc(append(r.asides(), r.secondPath()), func(p string) bool { return r.logDenies(claimedEnd(p)) })
+	from := slices.DeleteFunc(slices.Concat(r.asides(), []string{r.secondPath()}, r.pooled), func(p string) bool { return r.logDenies(claimedEnd(p)) })
 	got, err := kv.Salvage(path, func(index, term uint64) bool { return logWhole && r.logHas(logEnd{Index: index, Term: term}) }, from...)
 	at := logEnd{Index: got.Index, Term: got.Term}
 	switch {
@@ -172,17 +189,20 @@ func verified(path string) (at logEnd) {
 }
 
 // firstMembers returns the membership with which this replica began its shard, nil when it did not.
-func (r *replica) firstMembers() *members {
+func (r *replica) firstMembers() (*members, error) {
 	first := []placement.Replica{{ID: 1, Box: r.n.cfg.Box, Role: placement.Voter}}
 	if r.shard != ident.CircleShard {
 		first = nil
-		_ = r.n.Directory(func(v directory.View) error { // without a circle there is none
+		err := r.n.Directory(func(v directory.View) error {
 			s, _ := v.Space(r.shard)
 			first = s.First
 			return nil
 		})
+		if errors.Is(err, kv.ErrClosed) { // the circle's records are being restored, too
+			return nil, err
+		}
 	}
-	return firstMembers(first, r.id)
+	return firstMembers(first, r.id), nil
 }
 
 // writeFirst writes the state with which a shard began.

@@ -77,7 +77,7 @@ func (r *rotting) work(n int) {
 // state returns the path of a shard's state file.
 func (r *rotting) state(shard ident.ShardID) string {
 	r.Helper()
-	paths, _ := filepath.Glob(filepath.Join(r.a.Dir(), statedir.Shards, shard.String()+"-*"+statedir.DotDB))
+	paths, _ := statedir.Glob(filepath.Join(r.a.Dir(), statedir.Shards, shard.String()+"-*"+statedir.DotDB))
 	if len(paths) != 1 {
 		r.Fatalf("states of shard %s: %v", shard, paths)
 	}
@@ -291,9 +291,7 @@ func (r *rotting) loseBig() (chunks []string) {
 	e, err := r.a.Stat(r.ctx, r.space, "big")
 	r.must(err)
 	r.a.Stop()
-	for _, suffix := range []string{"", statedir.DotSecond} {
-		r.spoil(r.state(r.space)+suffix, e.Content.Chunks[0][:], 8)
-	}
+	r.spoilBoth(e.Content.Chunks[0][:], 8)
 	delete(r.files, "big")
 	return r.a.ChunkFiles()
 }
@@ -395,7 +393,8 @@ func TestALostLogLocksNobodyOutWhileFriendsAreAway(t *testing.T) {
 func TestACopyThatCannotBeMadeDoesNotHoldTheLog(t *testing.T) {
 	inRotting(t, cutSoon, 1, func(r *rotting) {
 		second := r.state(r.space) + statedir.DotSecond
-		r.must(errors.Join(os.Remove(second), os.MkdirAll(filepath.Join(second+statedir.DotNew, "in the way"), 0o700)))
+		r.must(os.Remove(second))
+		r.block(second)
 		r.work(12)
 		first, _ := r.a.Log.Shard(r.space).FirstIndex()
 		if last, _ := r.a.Log.Shard(r.space).LastIndex(); last-first > 5 || len(r.c.Said.Of("a", "no second copy")) != 1 {

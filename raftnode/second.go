@@ -97,7 +97,7 @@ func (r *replica) moveSecond(state string) error {
 
 // secondFiles lists the replicas of which a second copy is there.
 func (n *Node) secondFiles() (list []stateFile) {
-	paths, _ := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotSecond)) // the pattern is right
+	paths, _ := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotSecond)) // the pattern is right
 	for _, path := range paths {
 		if shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), statedir.DotSecond)); ok {
 			list = append(list, stateFile{shard, id})

@@ -17,7 +17,7 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Rule: a box without its journals loses nothing; where both copies have lost the last write, it is named.
+// Rule: a box without its journals loses nothing; where all copies have lost the last write, it is named.
 func TestWhatWasAnsweredIsThereOrNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
@@ -46,7 +46,7 @@ func TestWhatWasAnsweredIsThereOrNamed(t *testing.T) {
 
 		oak.Write("ada", "/last.txt", []byte("will rot"))
 		oak.Crash()
-		for _, pattern := range []string{statedir.Journals + "/*", statedir.Shards + "/*" + statedir.DotJournal} {
+		for _, pattern := range []string{statedir.Journals + "/*", "*/*" + statedir.DotJournal} {
 			files, _ := filepath.Glob(filepath.Join(oak.Dir, pattern))
 			for _, file := range files {
 				b, _ := os.ReadFile(file)
@@ -66,6 +66,8 @@ func TestWhatWasAnsweredIsThereOrNamed(t *testing.T) {
 				t.Errorf("to the owner (%v): %s", own, said)
 			}
 		}
+		oak.Stop() // before any diary could be written
+		oak.Start()
 		mill.Start()
 		w.Until("the owner is told", 2*time.Minute, func() bool { return strings.Contains(diaryFor(t, mill, "ada"), "last.txt") })
 	})

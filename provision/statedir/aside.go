@@ -2,7 +2,6 @@ package statedir
 
 import (
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +11,7 @@ import (
 // that file, whatever the clock shows: the last one is what a box heals from.
 func AsideName(path string, now time.Time) string {
 	at := max(now.UnixMilli(), 0)
-	earlier, _ := filepath.Glob(path + DotDamaged + "*") // then the clock decides
+	earlier, _ := Glob(path + DotDamaged + "*") // then the clock decides
 	for _, name := range earlier {
 		if n, err := strconv.ParseInt(strings.TrimPrefix(name, path+DotDamaged), 10, 64); err == nil {
 			at = max(at, n+1)

@@ -45,7 +45,7 @@ func (s *Store) copy(path string) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, err
 	}
-	size, hash, err := hashFile(path)
+	size, hash, err := HashFile(path)
 	return Snapshot{at.index, at.term, size, hash}, err
 }
 
@@ -170,7 +170,8 @@ func (w *fileWriter) close() {
 	w.db.Close()
 }
 
-func hashFile(path string) (size int64, sum [32]byte, err error) {
+// HashFile returns the size of a file, whole or damaged, and its SHA-256.
+func HashFile(path string) (size int64, sum [32]byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, sum, err
