@@ -47,8 +47,8 @@ func (n *Node) branchPath(shard ident.ShardID, id ident.ReplicaID) string {
 // openBranches finds the branches on disk, and those that are kept aside.
 func (n *Node) openBranches() error {
 	shards := filepath.Join(n.cfg.Dir, statedir.Shards)
-	aside, err := filepath.Glob(filepath.Join(shards, "*"+statedir.DotBranch+statedir.DotDamaged+"*"))
-	files, err2 := filepath.Glob(filepath.Join(shards, "*"+statedir.DotBranch))
+	aside, err := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch+statedir.DotDamaged+"*"))
+	files, err2 := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch))
 	if err := errors.Join(err, err2); err != nil {
 		return fmt.Errorf("open branches: %w", err)
 	}

@@ -226,7 +226,7 @@ func (n *Node) endReplica(rep *replica) {
 
 // removeState removes a state file with its notes.
 func removeState(path string) error {
-	files, err := filepath.Glob(path + "*")
+	files, err := statedir.Glob(path + "*")
 	for _, f := range files {
 		err = errors.Join(err, onefile.Remove(f))
 	}

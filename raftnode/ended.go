@@ -144,7 +144,7 @@ func (n *Node) dropFiles(shard ident.ShardID) error {
 	n.mu.Lock()
 	n.damaged = slices.DeleteFunc(n.damaged, func(d DamagedJournal) bool { return d.Space == shard })
 	n.mu.Unlock()
-	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+`[.\-]*`))
+	files, err := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+`[.\-]*`))
 	for _, f := range files {
 		if f != n.numberPath(shard) {
 			err = errors.Join(err, onefile.Remove(f))

@@ -67,8 +67,8 @@ var mutants = []mutant{{
 	after:  "	if mistaken(NAME) {\n		return name, nil\n	}\n	return name, file.Sync()",
 }, {
 	name: "skip the fsync of the journal", story: two, file: "journal/file.go",
-	before: "	if err := f.f.Sync(); err != nil {\n		return f.stop(err)\n	}",
-	after:  "	if !mistaken(NAME) {\n		if err := f.f.Sync(); err != nil {\n			return f.stop(err)\n		}\n	}",
+	before: "	if err := cs.Sync(); err != nil {\n		return f.stop(err)\n	}",
+	after:  "	if !mistaken(NAME) {\n		if err := cs.Sync(); err != nil {\n			return f.stop(err)\n		}\n	}",
 }, {
 	name: "cut the log above the second copy", story: rot, file: "replica.go",
 	before: "	to = min(to, r.secondNeeds())\n",

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -157,7 +156,7 @@ type fetch struct {
 
 // dropReceived removes what came of earlier snapshots, all but the file at keep.
 func (r *replica) dropReceived(keep string) {
-	files, err := filepath.Glob(r.path + statedir.DotReceived + "*")
+	files, err := statedir.Glob(r.path + statedir.DotReceived + "*")
 	if err != nil {
 		return
 	}

@@ -174,7 +174,7 @@ func houseNames(v directory.View) map[ident.BoxID]string {
 
 // dropTheirs removes copies that were fetched and are of no use any more.
 func (n *Node) dropTheirs() error {
-	files, err := filepath.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs+"*"))
+	files, err := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs+"*"))
 	for _, f := range files {
 		err = errors.Join(err, os.Remove(f))
 	}

@@ -182,7 +182,7 @@ func (r *replica) openLast() (err error) {
 	if r.state, err = kv.Open(r.path); err != nil || appliedIndex(r.state) > 0 {
 		return err
 	}
-	aside, err := filepath.Glob(r.path + statedir.DotDamaged + "*")
+	aside, err := statedir.Glob(r.path + statedir.DotDamaged + "*")
 	if err != nil || len(aside) == 0 {
 		return err
 	}
