@@ -76,23 +76,11 @@ func (n *Node) switched(shard ident.ShardID, v catalog.View) {
 		return
 	}
 	id := catalog.Digest{}.And(fmt.Append(nil, shard, row.Paths))
-	n.spawn(func(ctx context.Context) {
-		select {
-		case <-n.started:
-		case <-ctx.Done():
-		}
-		for ctx.Err() == nil && n.tellNumbered(ctx, shard, id, row) != nil {
-			pause(ctx, retryMax)
-		}
-	})
+	n.untilTold(func(ctx context.Context) error { return n.tellNumbered(ctx, shard, id, row) })
 }
 
-func (n *Node) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row directory.Numbered) error {
-	err := n.Directory(func(v directory.View) error {
-		space, _ := v.Space(shard)
-		row.Whose = space.Owner
-		return nil
-	})
+func (n *Node) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row directory.Numbered) (err error) {
+	row.Whose, err = n.whose(ctx, shard)
 	if err == nil && row.Whose != "" {
 		_, err = n.Command(ctx, directory.Command{ID: id, Diary: row.Entry()})
 	}
