@@ -38,8 +38,8 @@ func (a *Appliance) SetAside() error {
 }
 
 func asideOrdered(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, gathering))
-	return err == nil
+	info, err := os.Stat(filepath.Join(dir, gathering))
+	return err == nil && info.IsDir()
 }
 
 // finishAside carries the order out, also after a power cut. Nothing in the state directory may be open.

@@ -52,6 +52,12 @@ func TestANoteErasesNoOtherBox(t *testing.T) {
 	}
 }
 
+func TestAFileIsNoOrderToSetAside(t *testing.T) {
+	dir := t.TempDir()
+	must(t, errors.Join(os.WriteFile(filepath.Join(dir, gathering), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.Chunks), 0o700)))
+	must(t, finishAside(dir, slog.New(slog.DiscardHandler)))
+}
+
 func TestTheNameOfAFolderIsNoPattern(t *testing.T) {
 	top := t.TempDir()
 	dir := filepath.Join(top, "box[1]")

@@ -16,16 +16,16 @@ import (
 
 // What the only box of a circle owes, nobody will bring. So it need not wait to say which files are broken.
 
-// Broken returns the paths of the files whose newest version is known to lack bytes, by space; none
-// where the circle has another box. The caller must not change them.
+// Broken returns the paths of the files whose newest version is known to lack bytes, by space. Where the
+// circle has another box, those stay that it told of before that one came. The caller must not change them.
 func (n *Node) Broken() map[ident.ShardID][]string {
-	if !n.noFriends() {
-		return nil
-	}
-	all := map[ident.ShardID][]string{}
+	alone, all := n.noFriends(), map[ident.ShardID][]string{}
 	for shard, rep := range n.held() {
-		if shard != ident.CircleShard && rep.failure() == nil {
-			all[shard] = rep.debt.brokenFiles()
+		if shard == ident.CircleShard || rep.failure() != nil {
+			continue
+		}
+		if paths := rep.debt.brokenFiles(alone); alone || len(paths) > 0 {
+			all[shard] = paths
 		}
 	}
 	return all
@@ -44,14 +44,20 @@ type brokenList struct {
 const brokenRest = 20
 
 // brokenFiles returns the paths of the files whose contents could not be had.
-func (d *debt) brokenFiles() []string {
-	unpaid, applied, b := d.unpaid(), appliedIndex(d.rep.state), &d.broken
-	if len(unpaid) == 0 {
-		return nil
-	}
+func (d *debt) brokenFiles(alone bool) []string {
+	b := &d.broken
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	begun := time.Now()
+	if !alone && len(b.unpaid) == 0 {
+		return nil
+	}
+	unpaid := d.unpaid()
+	maps.DeleteFunc(unpaid, func(p manifest.Print, _ bool) bool { return !alone && !b.unpaid[p] })
+	if len(unpaid) == 0 {
+		b.paths, b.unpaid = nil, nil
+		return nil
+	}
+	begun, applied := time.Now(), appliedIndex(d.rep.state)
 	if begun.Before(b.rest) || applied == b.applied && maps.Equal(unpaid, b.unpaid) {
 		return b.paths
 	}

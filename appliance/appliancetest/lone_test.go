@@ -2,6 +2,7 @@ package appliancetest_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -22,14 +23,14 @@ import (
 // lone is the only box of its circle. Ada has a photo there, of one chunk.
 type lone struct {
 	*appliancetest.Box
-	t     *testing.T
+	w     *appliancetest.World
 	photo []byte
 }
 
 func atLoneBox(t *testing.T, fn func(t *testing.T, b lone)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
-		b := lone{w.Box("oak", "Oak Street", w.Net.Spot()), t, random(1, 50_000)}
+		b := lone{w.Box("oak", "Oak Street", w.Net.Spot()), w, random(1, 50_000)}
 		b.Found("Henhouse", "ada")
 		b.Write("ada", "/photo.jpg", b.photo)
 		b.Write("ada", "/note.txt", []byte("eggs"))
@@ -38,9 +39,9 @@ func atLoneBox(t *testing.T, fn func(t *testing.T, b lone)) {
 }
 
 func (b lone) must(err error) {
-	b.t.Helper()
+	b.w.T.Helper()
 	if err != nil {
-		b.t.Fatal(err)
+		b.w.T.Fatal(err)
 	}
 }
 
@@ -53,19 +54,19 @@ func (b lone) last(pattern string) string {
 // soon is what the box says some seconds from now.
 func (b lone) soon() status.Report {
 	time.Sleep(10 * time.Second) // simulated
-	r, err := b.Watch().Report(b.t.Context())
+	r, err := b.Watch().Report(b.w.T.Context())
 	b.must(err)
 	return r
 }
 
 func (b lone) scrubbed() string {
-	last, err := b.Node().Scrub(b.t.Context(), nil)
+	last, err := b.Node().Scrub(b.w.T.Context(), nil)
 	b.must(err)
 	return status.CheckOf(nil, scrub.Status{Last: last}, time.Now()).Sentence(nil)
 }
 
 func (b lone) reading() space.Trouble {
-	_, err := b.TryRead(b.t.Context(), "ada", "/photo.jpg")
+	_, err := b.TryRead(b.w.T.Context(), "ada", "/photo.jpg")
 	return space.Explain(err)
 }
 
@@ -84,8 +85,8 @@ func TestALoneBoxNamesWhatItHasLost(t *testing.T) {
 			if r.Safe != status.No || mine.Text != "One file is lost." || !strings.Contains(mine.Note, "photo.jpg") || strings.Contains(r.Sentence, "photo") {
 				t.Errorf("harm %d: all read %q, ada %+v", i, r.Sentence, mine)
 			}
-			if len(told) != 1 || !strings.Contains(told[0].What, "no other house") {
-				t.Errorf("harm %d: told %+v", i, told)
+			if len(told) != 1 || !strings.Contains(told[0].What, "no other house") || strings.Contains(fmt.Sprint(r.Faults), "Nothing is lost") {
+				t.Errorf("harm %d: told %+v of %+v", i, told, r.Faults)
 			}
 			if read, check := b.reading(), b.scrubbed(); !strings.Contains(read.Do, "upload it again") || !strings.Contains(check, "had gone bad") {
 				t.Errorf("harm %d: reading: %v; scrub: %s", i, read, check)
@@ -102,6 +103,18 @@ func TestALoneBoxNamesWhatItHasLost(t *testing.T) {
 		time.Sleep(11 * time.Minute)
 		if r := b.soon(); r.Safe == status.No {
 			t.Errorf("with another version in its place: %s", r.Sentence)
+		}
+	})
+}
+
+func TestAFriendWhoJoinsBringsNoLostFileBack(t *testing.T) {
+	atLoneBox(t, func(t *testing.T, b lone) {
+		b.must(os.Remove(b.last(statedir.Chunks + "/??/*")))
+		b.reading()
+		b.soon()
+		b.w.Box("mill", "Mill Lane", b.w.Net.Spot()).Join(b.Box, "bert")
+		if r := b.soon(); r.Sentence != "One file is lost." {
+			t.Error(r.Sentence)
 		}
 	})
 }

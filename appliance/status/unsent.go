@@ -39,7 +39,7 @@ func unsentLost(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.
 
 // Loses reports whether the fault has cost something, or may have.
 func (f Fault) Loses() bool {
-	return f.Code == CodeJournalDamaged || f.Code == CodeLogSalvaged || f.Code == CodeListLoss || f.Code == CodeCardLost
+	return slices.Contains([]Code{CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeCardLost, CodeBytesMissing, CodeNoCopy}, f.Code)
 }
 
 // BesideLoss returns what something says of losses as it is said beside these faults: where one of
