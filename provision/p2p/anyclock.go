@@ -1,22 +1,29 @@
 package p2p
 
 import (
+	"context"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"math/big"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/connmgr"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/pnet"
 	"github.com/libp2p/go-libp2p/core/transport"
+	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	libp2pquic "github.com/libp2p/go-libp2p/p2p/transport/quic"
 	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
+
+	"redhen/provision/ident"
 )
 
 // A board without a clock chip starts in the past, and its friends are those who can tell it
@@ -43,4 +50,24 @@ func undated() *x509.Certificate {
 		NotBefore:    time.Unix(0, 0),
 		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 	}
+}
+
+// reservedFor is how long relays keep a reservation.
+const reservedFor = time.Hour
+
+// reserve asks a relay to pass callers on, and returns until when it does by our clock. The relay
+// names the end by its own: libp2p reports an error when that seems past, but the place is kept.
+func (h *Host) reserve(ctx context.Context, relay peer.AddrInfo) (until time.Time, err error) {
+	_, err = client.Reserve(ctx, h.h, relay)
+	if no, _ := errors.AsType[client.ReservationError](err); err != nil && !strings.Contains(no.Reason, "expiration date in the past") {
+		return until, err
+	}
+	return time.Now().Add(reservedFor), nil
+}
+
+// doorOf reports whether a member lets strangers in. One that is linked tells when it shuts its
+// door, so the date, which is by its clock, counts only while it is not.
+func (h *Host) doorOf(box ident.BoxID, now time.Time) bool {
+	until := h.book.Door(box)
+	return !until.IsZero() && (now.Before(until) || h.h.Network().Connectedness(mustPeer(box)) == network.Connected)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"redhen/provision/ident"
+	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 )
 
@@ -57,4 +59,35 @@ func connect(t *testing.T, h *Host, to peer.ID, way ma.Multiaddr) error {
 
 func isMismatch(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "peer id mismatch")
+}
+
+// The clocks are as above. The box is reached through its friend, by strangers while its door is open.
+func TestAFriendRelaysByAnyClock(t *testing.T) {
+	for name, clock := range map[string]time.Time{"in the year 2000": {}, "a year ahead": time.Now().AddDate(1, 0, 0)} {
+		t.Run(name, func(t *testing.T) {
+			friend, key, now := testHost(t, Config{}), newKey(t), time.Now()
+			friend.guests.set([]ident.BoxID{friend.Self(), key.BoxID()})
+			run(t, friend)
+			to, at := mustPeer(friend.Self()), netaddr.QUIC(friend.Addrs()[0])
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Until(clock))
+				box := testHost(t, Config{Key: key})
+				defer box.Close()
+				box.guests.addPartner(friend.Self())
+				if err := connect(t, box, to, at); err != nil {
+					t.Fatal(err)
+				}
+				if until, err := box.reserve(t.Context(), peer.AddrInfo{ID: to}); err != nil || time.Until(until) != reservedFor {
+					t.Errorf("reserved until %v: %v", until, err)
+				}
+				for _, left := range []time.Duration{time.Minute, 0} {
+					box.book.Publish(nil, nil, time.Now().Add(left), addrbook.Reach{})
+					friend.book.Put(box.Record(), friend.guests.member)
+					if open := friend.guests.doors(box.Self(), now); open != (left > 0) {
+						t.Errorf("a door that is open for %v: strangers pass: %t", left, open)
+					}
+				}
+			})
+		})
+	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"redhen/provision/ident"
@@ -244,7 +243,7 @@ func (h *Host) reserveAtStranger(ctx context.Context, r peer.AddrInfo) {
 	h.guests.addLent(boxID(r.ID))
 	asking, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if _, err := client.Reserve(asking, h.h, r); err != nil {
+	if _, err := h.reserve(asking, r); err != nil {
 		h.log.Debug("a stranger does not relay", "peer", r.ID.String(), "err", err)
 		return
 	}

@@ -128,7 +128,7 @@ func (h *Host) outsiders(own []netip.AddrPort) (list []ident.BoxID) {
 func (h *Host) Outlook() Outlook {
 	addrs := h.Addrs()
 	blocked := h.udpBlocked()
-	slow := max(0, time.Until(h.book.Newest()))
+	slow := max(0, time.Until(h.book.Passed()))
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	o := Outlook{Open: slices.Clone(h.verdict.open), Checked: h.verdict.at, Router: h.router, Strict: h.strict(), Slow: slow}

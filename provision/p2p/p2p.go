@@ -201,7 +201,7 @@ func New(cfg Config) (*Host, error) {
 	if h.book, err = addrbook.Open(cfg.Dir, cfg.Key, cfg.Logger); err != nil {
 		return nil, err
 	}
-	h.guests.doors, h.guests.turnedAway = h.book.Door, func(b ident.BoxID) { h.turnAway(b, "a connection") }
+	h.guests.doors, h.guests.turnedAway = h.doorOf, func(b ident.BoxID) { h.turnAway(b, "a connection") }
 	if err := h.listen(); err != nil {
 		return nil, err
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
-	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	"github.com/libp2p/go-libp2p/p2p/protocol/holepunch"
 	ma "github.com/multiformats/go-multiaddr"
 
@@ -30,7 +29,7 @@ const (
 	maxRedial     = 15 * time.Second       // between two tries at a box that is off
 	brief         = 3 * time.Second        // a connection that lasts less is a failure
 	maxUpgrade    = 5 * time.Minute        // between two tries to leave a relay
-	reserveAgain  = 20 * time.Minute       // reservations last an hour
+	reserveAgain  = 20 * time.Minute       // well within reservedFor
 	maxDialRelays = 4                      // relays tried at once
 )
 
@@ -327,7 +326,7 @@ func (h *Host) reserveAt(ctx context.Context, l *link) {
 	}
 	asking, cancel := context.WithTimeout(network.WithNoDial(ctx, "reserve"), dialTimeout)
 	defer cancel()
-	res, err := client.Reserve(asking, h.h, peer.AddrInfo{ID: l.peer})
+	until, err := h.reserve(asking, peer.AddrInfo{ID: l.peer})
 	if err != nil {
 		// It may not know us as a member yet.
 		l.reserve = time.Now().Add(settle)
@@ -338,7 +337,7 @@ func (h *Host) reserveAt(ctx context.Context, l *link) {
 	}
 	l.reserve = time.Now().Add(reserveAgain)
 	h.mu.Lock()
-	h.relays[l.box] = res.Expiration
+	h.relays[l.box] = until
 	h.mu.Unlock()
 	poke(h.republish)
 }

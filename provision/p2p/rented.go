@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
 	msmux "github.com/multiformats/go-multistream"
 
@@ -199,11 +198,7 @@ func (h *Host) tryRent(ctx context.Context, r addrbook.Rented, chain [][]byte) (
 	if !a.Known {
 		return until, rental.ErrNotAllowed
 	}
-	res, err := client.Reserve(ctx, h.h, info)
-	if err != nil {
-		return until, err
-	}
-	return res.Expiration, nil
+	return h.reserve(ctx, info)
 }
 
 // tellNames says by which names visitors may ask for us, to a relay that takes us and has

@@ -113,6 +113,7 @@ type Book struct {
 
 	mu      sync.Mutex
 	entries map[ident.BoxID]entry
+	rival   int64 // Seq of a record of ours that others have and we forgot; ours must be above it
 	dirty   bool
 	urgent  bool // a box is somewhere else than the file says: without it we might not find it after a power cut
 }
@@ -171,6 +172,9 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if e.Box == b.self && !slices.Equal(raw, b.entries[b.self].raw) {
+		b.rival = max(b.rival, e.Seq)
+	}
 	if e.Box == b.self || !want(e.Box) || b.entries[e.Box].Seq >= e.Seq {
 		return e.Box, false, nil
 	}
@@ -180,7 +184,7 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	return e.Box, true, nil
 }
 
-// Publish signs a new record of ourselves if it says something new.
+// Publish signs a new record of ourselves if it says something new, or others hold a later one.
 func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, door time.Time, reach Reach) bool {
 	rec := record{Box: b.self, Relays: relays[:min(len(relays), MaxRelays)], Wall: reach.Wall}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
@@ -201,11 +205,11 @@ func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, door time.T
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	old, ok := b.entries[b.self]
-	if ok && slices.Equal(old.addrs, addrs) && slices.Equal(old.Relays, rec.Relays) && old.Door == rec.Door &&
+	if ok && old.Seq > b.rival && slices.Equal(old.addrs, addrs) && slices.Equal(old.Relays, rec.Relays) && old.Door == rec.Door &&
 		old.Open == rec.Open && old.Wall == rec.Wall && slices.Equal(old.rented, reach.Rented) {
 		return false
 	}
-	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1)
+	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1, b.rival+1)
 	body := wire.MustMarshal(rec)
 	raw := wire.MustMarshal(signedRecord{body, b.key.Sign(recordPurpose, body)})
 	b.entries[b.self] = entry{record: rec, addrs: slices.Clone(addrs), rented: reach.Rented, raw: raw}
@@ -255,12 +259,13 @@ func (b *Book) AllRented() (out []Rented) {
 	return out
 }
 
-// Newest returns the time of the newest record of another box.
-func (b *Book) Newest() (last time.Time) {
+// Passed returns the latest time that both our record and one of another box have reached. One
+// alone proves nothing: its records stay ahead for good once its clock was.
+func (b *Book) Passed() (last time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for box, e := range b.entries {
-		if at := time.UnixMilli(e.Seq); box != b.self && at.After(last) {
+		if at := time.UnixMilli(min(e.Seq, b.entries[b.self].Seq)); box != b.self && at.After(last) {
 			last = at
 		}
 	}
@@ -293,11 +298,14 @@ func (b *Book) Reach(box ident.BoxID) Reach {
 	return r
 }
 
-// Door reports whether box lets strangers in at the time.
-func (b *Book) Door(box ident.BoxID, now time.Time) bool {
+// Door returns until when box lets strangers in, by its own clock; zero when it said that it does not.
+func (b *Book) Door(box ident.BoxID) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return now.UnixMilli() < b.entries[box].Door
+	if until := b.entries[box].Door; until != 0 {
+		return time.UnixMilli(until)
+	}
+	return time.Time{}
 }
 
 // Unsent returns the records that are newer than sent says, oldest name first, and

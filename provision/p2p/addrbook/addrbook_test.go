@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redhen/provision/ident"
@@ -136,7 +137,7 @@ func TestABookIsReadAgain(t *testing.T) {
 	if got := again.Relays(a.self); !slices.Equal(got, []ident.BoxID{b.self}) {
 		t.Errorf("relays %v", got)
 	}
-	if !again.Door(a.self, time.Now()) || again.Door(a.self, time.Now().Add(2*time.Hour)) {
+	if left := time.Until(again.Door(a.self)); left <= 0 || left > 2*time.Hour {
 		t.Error("the door is not open for an hour")
 	}
 	again.Keep(func(ident.BoxID) bool { return false })
@@ -225,4 +226,34 @@ func TestRentedRelaysInRecords(t *testing.T) {
 			t.Errorf("%q: accepted", bad)
 		}
 	}
+}
+
+// A box has lost its book, or has an old one, and its clock shows less than it once did.
+func TestABoxThatForgotIsHeardByAnyClock(t *testing.T) {
+	before, after, friend := testBook(t, "", 1), testBook(t, "", 1), testBook(t, "", 2)
+	before.Publish(addrs("192.0.2.1:1"), nil, time.Time{}, Reach{})
+	friend.Put(before.Own(), everybody)
+	synctest.Test(t, func(t *testing.T) { // in the year 2000
+		moved := addrs("192.0.2.2:1")
+		after.Publish(moved, nil, time.Time{}, Reach{})
+		after.Put(before.Own(), everybody) // the friend passes on all that it has
+		after.Publish(moved, nil, time.Time{}, Reach{})
+		if _, news, err := friend.Put(after.Own(), everybody); !news {
+			t.Errorf("the friend stays with the old address: %v", err)
+		}
+		if after.Put(after.Own(), everybody); after.Publish(moved, nil, time.Time{}, Reach{}) {
+			t.Error("it answers its own echo")
+		}
+	})
+}
+
+func TestAFriendThatWasAheadProvesNoTime(t *testing.T) {
+	b, friend := testBook(t, "", 1), testBook(t, "", 2)
+	friend.Publish(nil, nil, time.Time{}, Reach{})
+	synctest.Test(t, func(t *testing.T) { // in the year 2000
+		b.Publish(nil, nil, time.Time{}, Reach{})
+		if b.Put(friend.Own(), everybody); !b.Passed().Equal(time.Now()) {
+			t.Errorf("%v is said to have passed", b.Passed())
+		}
+	})
 }
