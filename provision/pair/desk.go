@@ -57,7 +57,8 @@ type Config struct {
 	// Release hands the release of this box to Joiner.Renew; nil = it has none.
 	Release func(p2p.Stream) error
 
-	Logger *slog.Logger // nil = none
+	Date   func() time.Time // by which tickets end; nil = time.Now
+	Logger *slog.Logger     // nil = none
 }
 
 // Pending is a box that waits for a person's yes.
@@ -78,6 +79,8 @@ type Desk struct {
 
 	mu       sync.Mutex
 	book     *book
+	date     time.Time // at the last look
+	looked   time.Time // when that was, for the time that has run since
 	pending  map[ident.BoxID]*visit
 	outdated map[string]*Outdated // by ticket
 	streams  int
@@ -109,8 +112,12 @@ func New(cfg Config) (*Desk, error) {
 	if cfg.Level == nil {
 		cfg.Level = func() uint64 { return 1 }
 	}
+	if cfg.Date == nil {
+		cfg.Date = time.Now
+	}
 	b := openBook(cfg.Dir, cfg.Logger)
 	d := &Desk{cfg: cfg, log: cfg.Logger, book: b, pending: map[ident.BoxID]*visit{}, outdated: map[string]*Outdated{}, changed: make(chan struct{})}
+	d.date, d.looked = cfg.Date(), time.Now()
 	d.setDoor()
 	cfg.Host.Handle(Protocol, p2p.Anyone, d.serve)
 	return d, nil
@@ -215,15 +222,16 @@ func (d *Desk) admit(ctx context.Context, v *visit) (Welcome, error) {
 func (d *Desk) note(v *visit, state TicketState) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	now := d.now()
 	s := d.book.tickets[v.Ticket]
 	if s.State != Open || s.Box == v.Box && state == Open {
 		return nil
 	}
 	s.Box, s.State = v.Box, state
 	if state != Open {
-		s.Ended = time.Now().UnixMilli()
+		s.Ended = now.UnixMilli()
 	}
-	return d.book.put(s, time.Now())
+	return d.book.put(s, now)
 }
 
 // Reject refuses a waiting box. Its ticket stays open, for the right one.

@@ -6,7 +6,6 @@ import (
 	"crypto/hmac"
 	"fmt"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -112,6 +111,7 @@ func (d *Desk) look(login string) Guide {
 func (d *Desk) show(t stored, account ident.AccountID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	now := d.now()
 	s := d.book.tickets[t.ID]
 	switch {
 	case slices.Contains(s.Shown, account):
@@ -120,11 +120,11 @@ func (d *Desk) show(t stored, account ident.AccountID) error {
 		return &Refusal{Used}
 	case len(s.Shown) < maxShown:
 		s.Shown = append(slices.Clone(s.Shown), account)
-		return d.book.put(s, time.Now())
+		return d.book.put(s, now)
 	}
-	s.State, s.Ended = TriedTooOften, time.Now().UnixMilli()
+	s.State, s.Ended = TriedTooOften, now.UnixMilli()
 	d.dismiss(t.ID, "", Burnt)
-	if err := d.book.put(s, time.Now()); err != nil {
+	if err := d.book.put(s, now); err != nil {
 		return err
 	}
 	return &Refusal{Burnt}

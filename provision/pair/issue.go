@@ -26,12 +26,12 @@ func (d *Desk) Issue(terms Terms) (ticket.Ticket, error) {
 	if err != nil {
 		return ticket.Ticket{}, err
 	}
-	now := time.Now()
+	d.mu.Lock()
+	now := d.now()
 	s := stored{
 		ID: t.ID(), Key: proofKey(t.Secret), Circle: state.Circle(), Waived: terms.Waived, Gift: terms.Gift,
-		Made: now.UnixMilli(), Expires: now.Add(terms.TTL).UnixMilli(),
+		Made: now.UnixMilli(), Expires: now.Add(terms.TTL).UnixMilli(), fresh: true,
 	}
-	d.mu.Lock()
 	err = d.book.put(s, now)
 	d.mu.Unlock()
 	if err != nil {
@@ -43,13 +43,14 @@ func (d *Desk) Issue(terms Terms) (ticket.Ticket, error) {
 	return t, nil
 }
 
-// Tickets returns the tickets of the last 60 days, the oldest first.
+// Tickets returns the tickets of the last 60 days and of gifts that never came, the oldest first.
 func (d *Desk) Tickets() []Issued {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var out []Issued
+	ahead := time.Since(d.now()).Round(time.Second).Milliseconds()
 	for _, s := range sorted(d.book.tickets) {
-		out = append(out, s.issued(d.outdatedOf(s)))
+		out = append(out, s.moved(ahead).issued(d.outdatedOf(s)))
 	}
 	return out
 }
@@ -57,13 +58,14 @@ func (d *Desk) Tickets() []Issued {
 // Revoke takes an open ticket back; who waits with it is refused.
 func (d *Desk) Revoke(id string) error {
 	d.mu.Lock()
+	now := d.now()
 	s, ok := d.book.tickets[id]
 	if !ok || s.State != Open {
 		d.mu.Unlock()
 		return ErrNoTicket
 	}
-	s.State, s.Ended = TakenBack, time.Now().UnixMilli()
-	err := d.book.put(s, time.Now())
+	s.State, s.Ended = TakenBack, now.UnixMilli()
+	err := d.book.put(s, now)
 	if err == nil {
 		d.dismiss(id, "", Revoked)
 	}
@@ -75,7 +77,6 @@ func (d *Desk) Revoke(id string) error {
 
 func (d *Desk) setDoor() {
 	d.mu.Lock()
-	until := d.book.door()
-	d.mu.Unlock()
-	d.cfg.Host.OpenDoor(until)
+	defer d.mu.Unlock()
+	d.openDoor(d.now())
 }

@@ -59,6 +59,7 @@ func (d *Desk) wrong(id string) error {
 	defer d.change()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	now := d.now()
 	s := d.book.tickets[id]
 	if s.State == UsedUp {
 		return &Refusal{WrongProof}
@@ -66,10 +67,10 @@ func (d *Desk) wrong(id string) error {
 	s.Wrong++
 	code := WrongProof
 	if s.Wrong >= maxWrong {
-		s.State, s.Ended, code = TriedTooOften, time.Now().UnixMilli(), Burnt
+		s.State, s.Ended, code = TriedTooOften, now.UnixMilli(), Burnt
 		d.dismiss(id, "", Burnt)
 	}
-	if err := d.book.put(s, time.Now()); err != nil {
+	if err := d.book.put(s, now); err != nil {
 		return err
 	}
 	return &Refusal{code}

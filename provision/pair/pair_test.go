@@ -42,7 +42,8 @@ type world struct {
 	boxes    []*member
 	admits   int
 	level    atomic.Uint64
-	troubled error // what Admit answers, if not nil
+	ahead    atomic.Int64 // the clock of all desks, in nanoseconds
+	troubled error        // what Admit answers, if not nil
 	guide    func(login string) Guide
 }
 
@@ -102,6 +103,7 @@ func (w *world) start(m *member) *member {
 	m.desk, err = New(Config{
 		Host: h, Key: m.key, Dir: m.dirs[1], Circle: w.now, Admit: w.admit, Guide: w.guide,
 		Level: w.level.Load, Release: handOn,
+		Date:   func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
 	})
 	if err != nil {

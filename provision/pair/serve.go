@@ -51,7 +51,7 @@ func (d *Desk) talk(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 		return &Refusal{WrongCircle}
 	}
 	d.mu.Lock()
-	t, refusal := d.book.find(h.Ticket, from, state.Circle(), time.Now())
+	t, refusal := d.book.find(h.Ticket, from, state.Circle(), d.now())
 	d.mu.Unlock()
 	if refusal != nil && !(refusal.Code == Expired && admitted(state, t, from)) {
 		return refusal

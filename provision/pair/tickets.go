@@ -35,7 +35,7 @@ const (
 	TriedTooOften TicketState = 3
 )
 
-// Issued is a ticket that this box made.
+// Issued is a ticket that this box made. Its times are by the clock of this machine.
 type Issued struct {
 	ID       string
 	Made     time.Time
@@ -64,6 +64,17 @@ type stored struct {
 	Shown []ident.AccountID `cbor:"11,keyasint,omitempty"` // whose sealed key its holder has seen
 
 	Gift string `cbor:"12,keyasint,omitempty"`
+
+	fresh bool // made since the start
+}
+
+// moved returns the ticket with dates that are so many milliseconds later.
+func (s stored) moved(by int64) stored {
+	s.Made, s.Expires = s.Made+by, s.Expires+by
+	if s.State != Open {
+		s.Ended += by
+	}
+	return s
 }
 
 // end is when the ticket stopped, or will stop, being good.
@@ -113,10 +124,33 @@ func openBook(dir string, log *slog.Logger) *book {
 func (b *book) put(s stored, now time.Time) error {
 	next := maps.Clone(b.tickets)
 	next[s.ID] = s
-	maps.DeleteFunc(next, func(_ string, s stored) bool { return now.Sub(time.UnixMilli(s.end())) > remember })
+	full := len(next) > maxTickets
+	maps.DeleteFunc(next, func(_ string, s stored) bool {
+		awaited := s.Gift != "" && s.State == Open // it may be in the post, and the clock wrong
+		return now.Sub(time.UnixMilli(s.end())) > remember && (full || !awaited)
+	})
 	if len(next) > maxTickets {
 		return fmt.Errorf("keep ticket: more than %d", maxTickets)
 	}
+	return b.keep(next)
+}
+
+// move moves the dates of the fresh tickets, in memory also when the disk takes nothing.
+func (b *book) move(by int64) error {
+	changed := false
+	for id, s := range b.tickets {
+		if s.fresh {
+			b.tickets[id], changed = s.moved(by), true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return b.keep(b.tickets)
+}
+
+// keep replaces all tickets, on disk first.
+func (b *book) keep(next map[string]stored) error {
 	if b.path != "" {
 		if err := onefile.Keep(b.path, wire.MustMarshal(sorted(next))); err != nil {
 			return fmt.Errorf("keep ticket: %w", err)
@@ -157,10 +191,12 @@ func (b *book) find(id string, from ident.BoxID, circle ident.CircleID, now time
 
 // door returns until when strangers must be let in: to use a ticket, to fetch a
 // welcome again, or to hear why not.
-func (b *book) door() time.Time {
+func (b *book) door(now time.Time) time.Time {
 	var until int64
 	for _, s := range b.tickets {
-		until = max(until, s.end())
+		if s.Ended <= now.Add(GiftTTL).UnixMilli() { // else a clock was wrong, and it would stay open for years
+			until = max(until, s.end())
+		}
 	}
 	if until == 0 {
 		return time.Time{}
