@@ -26,12 +26,20 @@ type Lease struct {
 	done   sync.WaitGroup
 }
 
-// Take waits until nobody holds the lease, and takes it.
+// Take waits until nobody holds the lease, and takes it. One that is not renewed any more
+// it gives back for its holder, by whose clock it may have years left.
 func (v *Vault) Take(ctx context.Context, name string) (*Lease, error) {
-	for {
+	var seen directory.Lease
+	for since := time.Now(); ; {
 		l, ok, err := v.TryTake(ctx, name)
 		if err != nil || ok {
 			return l, err
+		}
+		if held := v.held(name); held != seen {
+			seen, since = held, time.Now()
+		} else if time.Since(since) > 2*leaseFor {
+			left := Lease{v: v, name: leaseBelow + name, holder: held.Holder}
+			_ = left.ask(ctx, 0) // the next try shows what came of it
 		}
 		select {
 		case <-ctx.Done():
@@ -39,6 +47,15 @@ func (v *Vault) Take(ctx context.Context, name string) (*Lease, error) {
 		case <-time.After(leaseAgain):
 		}
 	}
+}
+
+// held returns a lease as the directory has it, zero when that is not known.
+func (v *Vault) held(name string) (l directory.Lease) {
+	_ = v.cfg.Node.Directory(func(d directory.View) error {
+		l, _ = d.Lease(leaseBelow + name)
+		return nil
+	})
+	return l
 }
 
 // TryTake takes the lease if nobody holds it.

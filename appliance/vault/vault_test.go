@@ -50,7 +50,7 @@ func (n node) Command(_ context.Context, c directory.Command) (directory.Outcome
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.index++
-	c.ID, c.By, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.key.BoxID(), time.Now().UnixMilli()
+	c.ID, c.By, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.key.BoxID(), max(c.Time, time.Now().UnixMilli())
 	raw, err := directory.EncodeCommand(c)
 	if err != nil {
 		return directory.Outcome{}, err
@@ -326,4 +326,26 @@ func TestAPersonsValueLivesAsLongAsTheirAccount(t *testing.T) {
 	if _, err := v.Get(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("after the account: %v", err)
 	}
+}
+
+func TestALeaseEndsWhateverClockTookIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a := newCircle(t)
+		v := vaultOf(t, a)
+		take := &directory.TakeLease{Name: leaseBelow + "cert", Holder: [16]byte{1}, For: leaseFor.Milliseconds()}
+		if err := v.command(t.Context(), directory.Command{Time: time.Now().AddDate(14, 0, 0).UnixMilli(), TakeLease: take}); err != nil {
+			t.Fatal(err)
+		}
+		for _, free := range []bool{true, false} { // the second holder lives
+			ctx, end := context.WithTimeout(t.Context(), 5*leaseFor)
+			defer end()
+			l, err := v.Take(ctx, "cert")
+			if err == nil {
+				defer l.Release(t.Context())
+			}
+			if free != (err == nil) {
+				t.Fatalf("free: %t, got %v", free, err)
+			}
+		}
+	})
 }
