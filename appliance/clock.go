@@ -27,9 +27,11 @@ func (a *Appliance) followClocks(ctx context.Context) error {
 	if c.Every == 0 {
 		c.Every = time.Minute
 	}
+	f := &clock.Follower{Now: c.Now, Set: c.Set}
+	f.Follow(nil) // a first look, which sets nothing
 	for {
 		news, wait := a.node.News(), c.Every
-		heard, err := a.setClock(ctx, c)
+		heard, err := a.setClock(ctx, f)
 		if err != nil && ctx.Err() == nil {
 			a.log.Debug("clocks of friends", "err", err)
 		}
@@ -51,7 +53,7 @@ func (a *Appliance) followClocks(ctx context.Context) error {
 const hurry = 5 * time.Second
 
 // setClock reports whether it has heard of any friend's clock.
-func (a *Appliance) setClock(ctx context.Context, c Clock) (heard bool, err error) {
+func (a *Appliance) setClock(ctx context.Context, f *clock.Follower) (heard bool, err error) {
 	if !a.circle.Claimed() {
 		return false, nil
 	}
@@ -65,13 +67,9 @@ func (a *Appliance) setClock(ctx context.Context, c Clock) (heard bool, err erro
 			friends = append(friends, time.UnixMilli(b.Time))
 		}
 	}
-	then, behind := clock.Behind(c.Now(), friends)
-	if !behind {
-		return len(friends) > 0, nil
+	if behind, err := f.Follow(friends); !behind || err != nil {
+		return len(friends) > 0, err
 	}
-	if err := c.Set(then); err != nil {
-		return true, err
-	}
-	a.log.Info("clock set by friends", "to", then.UTC(), "friends", len(friends))
+	a.log.Info("clock set by friends", "to", f.Now().UTC(), "friends", len(friends))
 	return true, nil
 }

@@ -47,3 +47,36 @@ func TestAClockThatWasNeverSet(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAgreedTime(t *testing.T) {
+	for _, years := range [][]int{ // the agreed one, the own, those of friends
+		{1970, 1970}, {1970, 1970, 2000}, {2030, 1970, 2030}, {2030, 1970, 2040, 2030}, {2030, 2030, 1970, 1970},
+		{2030, 2030, 2040}, {2030, 2030, 2027}, {2030, 2040, 2030, 2030}, {2030, 2027, 2030, 2030, 1970},
+		{2030, 2030, 2035, 2040}, {2030, 2030, 2030, 2027, 2027},
+	} {
+		var all []time.Time
+		for _, y := range years {
+			all = append(all, time.Date(y, 3, 1, 0, 0, 0, 0, time.UTC))
+		}
+		if got := Agreed(all[1], all[2:]); !got.Equal(all[0]) {
+			t.Errorf("%v: got %v", years, got)
+		}
+	}
+}
+
+func TestTheInternetKnowsBetterThanAFriend(t *testing.T) {
+	right, shown := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC), time.Unix(9, 0)
+	f := Follower{Now: func() time.Time { return shown }, Set: func(to time.Time) error { shown = to; return nil }}
+	ahead := right.AddDate(1, 0, 0)
+	for _, friend := range []time.Time{right, ahead} {
+		if f.Follow([]time.Time{friend}); !shown.Equal(friend) {
+			t.Fatalf("without the internet: %v, want %v", shown, friend)
+		}
+	}
+	shown = right
+	for range 2 {
+		if f.Follow([]time.Time{ahead}); !shown.Equal(right) {
+			t.Fatalf("dragged to %v again", shown)
+		}
+	}
+}
