@@ -305,7 +305,8 @@ func (a *Appliance) openPeople() (err error) {
 	hasher := account.NewHasher(account.Cost{})
 	a.logouts = logout.Open(logout.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
-		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins), Logger: a.log,
+		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins),
+		Date: a.node.Date, Logger: a.log,
 	})
 	if err != nil {
 		return err
@@ -313,7 +314,7 @@ func (a *Appliance) openPeople() (err error) {
 	a.circle, err = circle.New(circle.Config{
 		Key: a.key, Dir: a.cfg.Dir, Node: a.node, Host: a.host,
 		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status, Program: a.program(),
-		Belonged: a.remains == raftnode.OfCircle, Last: a.plate.Load().members(),
+		Belonged: a.remains == raftnode.OfCircle, Last: a.plate.Load().members(), Now: a.node.Date,
 	})
 	if err != nil {
 		return err
@@ -346,7 +347,7 @@ func (a *Appliance) openPeople() (err error) {
 	}
 	a.drills = drill.New(drill.Config{
 		Box: a.id, Dir: a.cfg.Dir, Net: a.host, Node: a.node, Accounts: a.accounts,
-		Space: a.spaces().Space, Status: a.watch, Logger: a.log,
+		Space: a.spaces().Space, Status: a.watch, Now: a.node.Date, Logger: a.log,
 	})
 	return nil
 }
@@ -410,7 +411,8 @@ func absolute(dir string) string {
 	return dir
 }
 
-// now is the time, on the clock of the place that the card names.
+// now is the time, on the clock of the place that the card names. It is for dates: a time in
+// a zone has no monotonic reading, so its differences jump when the clock is set.
 func (a *Appliance) now() time.Time {
 	if zone, err := time.LoadLocation(a.start.Seed().TimeZone); err == nil && a.start.Seed().TimeZone != "" {
 		return time.Now().In(zone)
@@ -455,6 +457,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("level", a.followLevel(inner)) })
 	group.Go(func() error { return ended("updates of friends", a.takeFromFriends(ctx)) })
 	group.Go(func() error { return ended("clock", a.followClocks(ctx)) })
+	group.Go(func() error { return ended("tickets", a.circle.Desk().Run(ctx)) })
 	group.Go(func() error {
 		defer doorsClosed()
 		return ended("doors", a.serveDoors(ctx))

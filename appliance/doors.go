@@ -54,14 +54,14 @@ func (a *Appliance) openDoors() (err error) {
 	if a.socket, err = a.cfg.Socket(a.cfg.Dir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
-	a.tongues = tongue.New(a.spaces(), a.now)
+	a.tongues = tongue.New(a.spaces(), time.Now)
 	if a.cfg.HTTP == "" {
 		return nil
 	}
 	cfg := web.Config{
 		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
-		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Logger: a.log,
+		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
 	}
 	if a.keyless {

@@ -112,6 +112,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 		b.n.log.Info("box is there", "box", from.Short())
 	}
 	p.last, p.heard, p.boot, p.sent, p.arrived = now, now, beat.Boot, beat.Sent, now
+	b.n.walls.hear(from, time.Unix(0, beat.Sent), now)
 	if beat.Echo != 0 {
 		if rtt := time.Duration(now.UnixNano() - beat.Echo - beat.Lay); rtt >= 0 && rtt < time.Minute {
 			p.rtt = rtt

@@ -103,6 +103,7 @@ type Node struct {
 	machine  directory.Machine
 	mail     *mail
 	tallies  *tallies
+	walls    walls
 	opened   time.Time
 	boot     uint64 // drawn at every start: of beats, and the incarnation of write IDs
 

@@ -88,6 +88,8 @@ type Config struct {
 	Logouts *logout.Book
 	// KnownFile keeps the addresses at which people logged in; empty: none does.
 	KnownFile string
+	// Date is the time by which sessions and codes end, which other boxes share; nil means Now.
+	Date func() time.Time
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger hears when guessing is slowed down; nil means none.
@@ -115,6 +117,9 @@ func New(cfg Config) (*Accounts, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	if cfg.Date == nil {
+		cfg.Date = cfg.Now
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -123,7 +128,7 @@ func New(cfg Config) (*Accounts, error) {
 	}
 	a := &Accounts{
 		cfg: cfg, guard: guess.New(guess.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
-		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Now), nobody: cfg.Hasher.nobody(),
+		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Date), nobody: cfg.Hasher.nobody(),
 	}
 	rand.Read(a.secret[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil

@@ -75,7 +75,7 @@ func (a *Accounts) IssueCode(what Purpose, id, by ident.AccountID, life time.Dur
 	if err != nil {
 		return "", err
 	}
-	c := codeBody{Purpose: what, Epoch: uint32(person.Epoch), Until: uint32(a.cfg.Now().Add(life).Unix())}
+	c := codeBody{Purpose: what, Epoch: uint32(person.Epoch), Until: uint32(a.cfg.Date().Add(life).Unix())}
 	copy(c.Box[:], a.cfg.Key.Public())
 	rand.Read(c.Nonce[:]) // never fails (crypto/rand, Go 1.24)
 	if _, err = hex.Decode(c.Account[:], []byte(id)); err == nil {
@@ -126,7 +126,7 @@ func (a *Accounts) OpenCode(text string) (Code, error) {
 	}
 	epoch := uint32(c.Person.Epoch)
 	switch {
-	case a.cfg.Now().After(c.Until):
+	case a.cfg.Date().After(c.Until):
 		return c, ErrCodeLate
 	case !known || b.Epoch > epoch:
 		return c, ErrCodeEarly

@@ -32,7 +32,7 @@ func (a *Accounts) newNumber(id ident.AccountID) (n uint32) {
 	for range 4 {
 		n = 1 + rand.Uint32N(maxNumber)
 		ended := false
-		if err := a.look(func(v directory.View) { ended = a.cfg.Logouts.Ended(v, id, n, a.cfg.Now()) }); err != nil || !ended {
+		if err := a.look(func(v directory.View) { ended = a.cfg.Logouts.Ended(v, id, n, a.cfg.Date()) }); err != nil || !ended {
 			break
 		}
 	}
@@ -46,5 +46,5 @@ func (a *Accounts) Logout(ctx context.Context, token string) (everywhere bool) {
 	if err != nil || !a.ours(c.Box) {
 		return true // it opens nothing
 	}
-	return a.cfg.Logouts.End(ctx, c.Account, c.number(), a.cfg.Now())
+	return a.cfg.Logouts.End(ctx, c.Account, c.number(), a.cfg.Date())
 }

@@ -36,7 +36,7 @@ type Passkeys struct {
 }
 
 // Passkeys returns what judges passkeys.
-func (a *Accounts) Passkeys() *Passkeys { return &Passkeys{a: a, used: newOnce(a.cfg.Now)} }
+func (a *Accounts) Passkeys() *Passkeys { return &Passkeys{a: a, used: newOnce(a.cfg.Date)} }
 
 // person is an account as the library sees it.
 type person struct{ directory.Account }
@@ -93,7 +93,7 @@ func (p *Passkeys) sign(what string, s *webauthn.SessionData) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("account: passkeys: %w", err)
 	}
-	b := wire.MustMarshal(asked{p.a.cfg.Key.BoxID(), what, raw, p.a.cfg.Now().Add(passkeyWithin).UnixMilli()})
+	b := wire.MustMarshal(asked{p.a.cfg.Key.BoxID(), what, raw, p.a.cfg.Date().Add(passkeyWithin).UnixMilli()})
 	return base64.RawURLEncoding.EncodeToString(append(b, p.a.cfg.Key.Sign(passkeyPurpose, b)...)), nil
 }
 
@@ -121,7 +121,7 @@ func (p *Passkeys) recall(what, kept string) (s question, err error) {
 	if err := p.a.look(func(v directory.View) { member = v.Roster().Active(q.Box) }); err != nil {
 		return s, err
 	}
-	now := p.a.cfg.Now()
+	now := p.a.cfg.Date()
 	s.until = time.UnixMilli(q.Until)
 	if !member || now.After(s.until) || s.until.Sub(now) > passkeyWithin+clockSlack {
 		return s, ErrPasskey

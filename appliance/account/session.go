@@ -64,7 +64,7 @@ func (a *Accounts) begin(person directory.Account) (string, Session) {
 
 // issue signs a token for an account as it is now.
 func (a *Accounts) issue(person directory.Account, host string, number uint32) (string, Session) {
-	now := a.cfg.Now()
+	now := a.cfg.Date()
 	c := claims{
 		Account: person.ID, Epoch: person.Epoch, Box: a.cfg.Key.BoxID(),
 		Issued: now.UnixMilli(), Expires: now.Add(SessionLife).UnixMilli() - int64(number), Host: host,
@@ -160,19 +160,20 @@ func (a *Accounts) Verify(token string) (Session, error) {
 	if err != nil {
 		return Session{}, err
 	}
-	now := a.cfg.Now()
+	now := a.cfg.Date()
+	misdated := !c.inTime(now) && c.Box == a.cfg.Key.BoxID() && c.inTime(a.cfg.Now()) // before friends told the date
 	switch {
 	case !ok || person.Removed || person.Epoch != c.Epoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrSession)
 	case ended:
 		return Session{}, fmt.Errorf("%w: logged out", ErrSession)
-	case !c.inTime(now):
+	case !c.inTime(now) && !misdated:
 		return Session{}, fmt.Errorf("%w: expired", ErrSession)
 	case !a.trusted(box, c, now):
 		return Session{}, fmt.Errorf("%w: issued by a box that may not", ErrSession)
 	}
 	s := c.session(person.Name)
-	s.Renew = now.Sub(s.Issued) > renewAfter || box.Status != roster.StatusActive
+	s.Renew = misdated || now.Sub(s.Issued) > renewAfter || box.Status != roster.StatusActive
 	return s, nil
 }
 

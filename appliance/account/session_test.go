@@ -220,3 +220,30 @@ func TestALogoutEndsWhatASessionWasAndBecame(t *testing.T) {
 		t.Errorf("another browser: %v", err)
 	}
 }
+
+func TestABoxIn1970GoesByTheDateOfItsFriends(t *testing.T) {
+	w := newWorld(t)
+	a, id := w.at(1), w.keepers[0].ID
+	a.cfg.Now = func() time.Time { return time.Unix(20, 0) }
+	a.cfg.Date = a.cfg.Now
+	alone, _, _ := a.Issue(id)
+	a.cfg.Date = w.clock // a friend has come
+	if s, err := a.Verify(alone); err != nil || !s.Renew {
+		t.Errorf("its session of before: %+v, %v", s, err)
+	}
+	renewed, _, _ := a.Renew(alone)
+	if _, err := w.at(2).Verify(renewed); err != nil {
+		t.Errorf("its session at a friend's: %v", err)
+	}
+	code, _ := a.IssueCode(ToEnter, id, id, time.Minute)
+	if _, err := w.at(2).OpenCode(code); err != nil {
+		t.Errorf("its code at a friend's: %v", err)
+	}
+	w.pass(SessionLife)
+	if _, err := a.Verify(renewed); err == nil {
+		t.Error("a session does not end")
+	}
+	if _, err := a.OpenCode(code); err == nil {
+		t.Error("a code does not end")
+	}
+}

@@ -68,7 +68,7 @@ type Config struct {
 	Program  Program
 	Logger   *slog.Logger
 	Status   func(context.Context) (raftnode.Status, error) // what this box knows of itself
-	Now      func() time.Time                               // nil: time.Now
+	Now      func() time.Time                               // the date, as other boxes share it; nil: time.Now
 
 	Belonged bool         // the box's disk says that it was in a circle
 	Last     []p2p.Member // whom to ask for the directory where the members of last time are not known

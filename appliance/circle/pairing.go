@@ -24,7 +24,7 @@ type Host = *p2p.Host
 func (c *Circle) openDesk() (err error) {
 	c.desk, err = pair.New(pair.Config{
 		Host: c.cfg.Host, Key: c.cfg.Key, Dir: c.cfg.Dir, Circle: c.Roster, Admit: c.admit, Guide: c.guide, Logger: c.log,
-		Level: c.level, Release: c.cfg.Program.Give,
+		Level: c.level, Release: c.cfg.Program.Give, Date: c.cfg.Now,
 	})
 	return err
 }

@@ -19,8 +19,8 @@ import (
 // Replica is the placement's; named here for Node.
 type Replica = placement.Replica
 
-// inviteLife is how long an invite for a person holds.
-const inviteLife = 7 * 24 * time.Hour
+// InviteLife is how long an invite for a person holds.
+const InviteLife = 7 * 24 * time.Hour
 
 // inviteSize is how many random bytes the code of an invitation has.
 const inviteSize = 15
@@ -202,12 +202,12 @@ func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, f
 	now := c.cfg.Now()
 	inv := directory.Invite{
 		Hash: inviteHash(code), Name: account.CleanName(login), FullName: fullName, By: by,
-		Created: now.UnixMilli(), Expires: now.Add(inviteLife).UnixMilli(),
+		Created: now.UnixMilli(), Expires: now.Add(InviteLife).UnixMilli(),
 	}
-	if _, err := c.command(ctx, directory.Command{Invite: &inv}); err != nil {
+	if _, err := c.command(ctx, directory.Command{Time: inv.Created, Invite: &inv}); err != nil {
 		return Invitation{}, err
 	}
-	return Invitation{code, now.Add(inviteLife)}, nil
+	return Invitation{code, now.Add(InviteLife)}, nil
 }
 
 // Invited returns what an invitation says, false when it does not hold (any more).
@@ -229,7 +229,7 @@ func (c *Circle) UseInvite(ctx context.Context, code string, p Person) (director
 	if err != nil {
 		return acc, err
 	}
-	_, err = c.command(ctx, directory.Command{UseInvite: &directory.UseInvite{Hash: inv.Hash, Account: acc, Space: space}})
+	_, err = c.command(ctx, directory.Command{Time: c.cfg.Now().UnixMilli(), UseInvite: &directory.UseInvite{Hash: inv.Hash, Account: acc, Space: space}})
 	return acc, err
 }
 

@@ -17,7 +17,7 @@ func (q *request) another() error {
 	if err != nil {
 		return err
 	}
-	shown, err := q.handout(q.Who.Name, pathOf(account.ToEnter, code), "another.letter", q.cfg.Now().Add(enterLife))
+	shown, err := q.handout(q.Who.Name, pathOf(account.ToEnter, code), "another.letter", enterLife)
 	if err != nil {
 		return err
 	}

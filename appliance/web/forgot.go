@@ -120,7 +120,7 @@ func (q *request) help() error {
 	if err != nil {
 		return err
 	}
-	shown, err := q.handout(page.FullName(acc), pathOf(account.ToReset, code), "help.letter", q.cfg.Now().Add(resetLife))
+	shown, err := q.handout(page.FullName(acc), pathOf(account.ToReset, code), "help.letter", resetLife)
 	if err != nil {
 		return err
 	}

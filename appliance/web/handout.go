@@ -21,11 +21,11 @@ type handout struct {
 }
 
 // handout makes one for a path. The letter begins with a text of the pages.
-func (q *request) handout(name, path, text string, until time.Time) (handout, error) {
-	h := handout{Name: name, Until: q.When(until), House: q.ThisBox().House, Others: len(q.otherHouses()) > 0}
+func (q *request) handout(name, path, text string, life time.Duration) (handout, error) {
+	h := handout{Name: name, Until: q.When(q.cfg.Now().Add(life)), House: q.ThisBox().House, Others: len(q.otherHouses()) > 0}
 	near, world := q.near(), q.world()
 	if near != "" {
-		h.Typed = near + "/c/" + q.shorts.put(path, until)
+		h.Typed = near + "/c/" + q.shorts.put(path, q.cfg.Ran().Add(life))
 	}
 	link := cmp.Or(near, world)
 	if q.R.TLS != nil {

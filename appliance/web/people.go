@@ -163,11 +163,11 @@ func (q *request) invitePerson() error {
 	if err != nil {
 		return q.Blamed(f, err, q.showInvitePerson, "person")
 	}
-	shown, err := q.handout(name, "/welcome/"+inv.Code, "invitation.letter", inv.Expires)
+	shown, err := q.handout(name, "/welcome/"+inv.Code, "invitation.letter", circle.InviteLife)
 	if err != nil {
 		return err
 	}
-	q.Redirect("/invite/person/" + q.Shelf.Put(q.Who.Account, shown, inv.Expires.Sub(q.cfg.Now())))
+	q.Redirect("/invite/person/" + q.Shelf.Put(q.Who.Account, shown, circle.InviteLife))
 	return nil
 }
 

@@ -39,7 +39,7 @@ func (somebodys) Roster() *roster.State { return nil }
 // NewStuck makes the pages.
 func NewStuck(cfg StuckConfig) (*Stuck, error) {
 	site, err := page.New(page.Config{
-		Circle: somebodys{}, Domain: func() string { return "" }, Logger: cfg.Logger, Now: time.Now, Languages: words.All(),
+		Circle: somebodys{}, Domain: func() string { return "" }, Logger: cfg.Logger, Now: time.Now, Ran: time.Now, Languages: words.All(),
 	}, templates, webwifi.Templates)
 	return &Stuck{cfg, site}, err
 }

@@ -233,6 +233,7 @@ type Config struct {
 	Fresh  func(context.Context) []netip.Addr
 	Logger *slog.Logger     // nil: none
 	Now    func() time.Time // nil: time.Now; its location is that of the times on the pages
+	Ran    func() time.Time // with a monotonic reading, by which things in memory end; nil: Now
 }
 
 func (c *Config) validate() error {
@@ -257,8 +258,11 @@ func (c *Config) validate() error {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	if c.Ran == nil {
+		c.Ran = c.Now
+	}
 	if c.Tongues == nil {
-		c.Tongues = tongue.New(c.Spaces, c.Now)
+		c.Tongues = tongue.New(c.Spaces, c.Ran)
 	}
 	return nil
 }
@@ -287,11 +291,11 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), uploads: upload.New(cfg.Now), smalls: newSmallPictures(), shorts: newShorts(cfg.Now), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Now)}
-	s.lists = &lists{now: cfg.Now}
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), uploads: upload.New(cfg.Ran), smalls: newSmallPictures(), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
+	s.lists = &lists{now: cfg.Ran}
 	var err error
 	s.site, err = page.New(page.Config{
-		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Languages: words.All(),
+		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: words.All(),
 		OnlyShows: cfg.OnlyShows,
 	}, templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
 	if err != nil {

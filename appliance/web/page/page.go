@@ -46,7 +46,8 @@ type Config struct {
 	Session func(*Request) (account.Session, bool)
 	Domain  func() string // the public name of the circle, empty without one
 	Logger  *slog.Logger
-	Now     func() time.Time
+	Now     func() time.Time // for the dates on pages
+	Ran     func() time.Time // by which things in memory end
 	// Languages are those that a browser may choose from, the first for all others.
 	Languages []*words.Words
 	// OnlyShows says why the box does nothing but show its files; nil: it does all. Templates ask by "works".
@@ -124,7 +125,7 @@ var comments = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
 
 // New reads the templates: a page is a file NAME.html, in one of the folders.
 func New(cfg Config, folders ...fs.FS) (*Site, error) {
-	s := &Site{Config: cfg, Shelf: NewShelf(cfg.Now), typed: NewShelf(cfg.Now), sets: map[*words.Words]pageSet{}, assets: map[string][]byte{}, errands: make(chan func(context.Context))}
+	s := &Site{Config: cfg, Shelf: NewShelf(cfg.Ran), typed: NewShelf(cfg.Ran), sets: map[*words.Words]pageSet{}, assets: map[string][]byte{}, errands: make(chan func(context.Context))}
 	files, err := embedded.ReadDir("static")
 	if err != nil {
 		return nil, fmt.Errorf("pages: %w", err)

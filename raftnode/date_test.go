@@ -1,0 +1,32 @@
+package raftnode_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/raftnode/raftnodetest"
+)
+
+func TestOneWrongClockOfThreeChangesNoDate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const year = 365 * 86400
+		time.Sleep(30 * year * time.Second) // in 2000 no clock counts as set
+		c := raftnodetest.New(t, raftnodetest.Config{Logger: logger()})
+		defer c.Close()
+		for _, name := range []string{"a", "b", "c"} {
+			if _, err := c.Add(t.Context(), name, name+" house"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, off := range []int64{1 - time.Now().Unix(), -3600, 14 * year} {
+			c.All()[0].SetClock(off)
+			time.Sleep(3 * time.Second)
+			for _, b := range c.All() {
+				if date := b.Node.Date(); time.Since(date).Abs() > time.Second {
+					t.Errorf("a is off by %d s: %s says %v", off, b.Name, date)
+				}
+			}
+		}
+	})
+}
