@@ -140,7 +140,7 @@ func (w walker) pages(values []string) {
 			routes = append(routes, own, strings.Replace(own, "{path...}", "a.txt", 1))
 		}
 	}
-	for _, do := range inSource(w.t, "web/change.go", `case "([a-z]+)":`) {
+	for _, do := range inSource(w.t, "web/files/change.go", `case "([a-z]+)":`) {
 		routes = append(routes, "POST /files/anna?do="+do)
 	}
 	routes = append(routes, "POST /files/anna/a.txt?do=restore", "POST /files/anna/a.txt?do=replace")

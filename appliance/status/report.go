@@ -60,6 +60,15 @@ type Report struct {
 	Strangers Strangers `json:"strangers"`
 }
 
+// Space finds a space by its name.
+func (r Report) Space(name string) (Space, bool) {
+	i := slices.IndexFunc(r.Spaces, func(s Space) bool { return s.Name == name })
+	if i < 0 {
+		return Space{}, false
+	}
+	return r.Spaces[i], true
+}
+
 // House is one house of the circle.
 type House struct {
 	Name string `json:"name"`

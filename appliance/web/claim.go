@@ -188,7 +188,7 @@ func (q *request) person(f *page.Form) (circle.Person, bool) {
 func (q *request) untilKept() {
 	q.Settle(func(ctx context.Context) bool {
 		r, err := q.cfg.Status.Report(ctx)
-		s, ok := spaceNamed(r, q.Who.Name)
+		s, ok := r.Space(q.Who.Name)
 		return err != nil || ok && s.Known
 	})
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"encoding/hex"
 	"net/netip"
 	"slices"
@@ -97,7 +98,7 @@ func (q *request) openInvitations() (list []openInvitation, err error) {
 	open, err := q.cfg.Circle.Invitations()
 	people := q.people()
 	for _, i := range open {
-		list = append(list, openInvitation{hashID(i), orElse(i.FullName, i.Name), people[i.By], q.When(timeOf(i.Expires))})
+		list = append(list, openInvitation{hashID(i), cmp.Or(i.FullName, i.Name), people[i.By], q.When(timeOf(i.Expires))})
 	}
 	return list, err
 }

@@ -45,7 +45,7 @@ func TestWhatHasNoPlaceIsSaidAtTheTop(t *testing.T) {
 // TestAMistakeAmongTheFiles is said once, at a field that has the focus and what was typed.
 func TestAMistakeAmongTheFiles(t *testing.T) {
 	w, b := ada(t)
-	w.put(t, map[string]string{"hens.txt": "x"})
+	w.loggedIn("ada").upload("/files/ada?do=upload", "files", "hens.txt", "x")
 	b.post("/files/ada?do=mkdir", "folder", "Garden")
 	focused := regexp.MustCompile(`<input [^>]*value="2023/24"[^>]* autofocus>`)
 	for path, field := range map[string]string{"?do=mkdir": "folder", "/Garden?do=rename": "name", "/hens.txt?do=rename": "name"} {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/status"
+	"redhen/appliance/web/drawing"
 	"redhen/appliance/web/page"
 	"redhen/provision/p2p/localname"
 )
@@ -94,7 +95,7 @@ func (q *request) home() (h homeBody) {
 		q.cfg.Logger.Warn("report", "err", err)
 		return h
 	}
-	h = homeBody{Report: r, Known: true, Checked: r.Time.Format("15:04"), Drawing: drawHouses(r, q.Words)}
+	h = homeBody{Report: r, Known: true, Checked: r.Time.Format("15:04"), Drawing: drawing.Circle(r, q.Words)}
 	h.Keeper = q.IsKeeper()
 	h.Calm, h.Told = r.Mine(q.Words, q.Who.Name, h.Keeper), r.ToldTo(q.Who.Name, h.Keeper)
 	h.Spaces = slices.Clone(h.Spaces) // the report is everybody's
@@ -155,13 +156,4 @@ func (q *request) liveHome() error {
 		html, err := q.Part("home", "live", q.home())
 		return html, nil, err
 	})
-}
-
-// spaceNamed finds a space in a report.
-func spaceNamed(r status.Report, name string) (status.Space, bool) {
-	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.Name == name })
-	if i < 0 {
-		return status.Space{}, false
-	}
-	return r.Spaces[i], true
 }

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/tongue"
 	"redhen/appliance/web/care"
+	"redhen/appliance/web/files"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/naming"
@@ -57,7 +58,7 @@ func TestASecondLanguageIsOneFile(t *testing.T) {
 	w.near = []ident.BoxID{boxKey(2).BoxID()}
 	cfg := w.server.site.Config
 	cfg.Languages = []*words.Words{inRunes(t)}
-	site, err := page.New(cfg, templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
+	site, err := page.New(cfg, templates, files.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -126,7 +126,7 @@ func (q *request) wishes() error {
 
 // warning says what hangs on the tick beside a person.
 func (q *request) warning(r status.Report, login string) string {
-	switch s, _ := spaceNamed(r, login); {
+	switch s, _ := r.Space(login); {
 	case s.Last != "":
 		return q.Say("box.people.last", "house", s.Last)
 	case s.LastBeside != "":
@@ -140,7 +140,7 @@ func (q *request) wished() page.Note {
 	n := page.Note{Text: q.Say("box.done")}
 	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
 	refusedHere := func(name string) bool {
-		s, _ := spaceNamed(r, name)
+		s, _ := r.Space(name)
 		return slices.Contains(s.Unwilling, r.House)
 	}
 	for _, f := range r.Faults {

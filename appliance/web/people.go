@@ -212,12 +212,12 @@ func (q *request) welcomePage() error {
 		return err
 	}
 	f := q.NewForm()
-	f.Values["person"], f.Values["login"] = inv.FullName, orElse(inv.Name, q.cfg.Circle.FreeLogin(inv.FullName))
+	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.Name, q.cfg.Circle.FreeLogin(inv.FullName))
 	return q.showWelcome(f, inv)
 }
 
 func (q *request) showWelcome(f *page.Form, inv directory.Invite) error {
-	body := welcomeBody{ThisBox: q.ThisBox(), Code: q.R.PathValue("code"), Name: orElse(inv.FullName, inv.Name), Else: q.somebodyElse("")}
+	body := welcomeBody{ThisBox: q.ThisBox(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.Name), Else: q.somebodyElse("")}
 	body.Same = account.MayBe(body.Name, body.Else)
 	if accounts, err := q.cfg.Circle.Accounts(); err == nil {
 		for _, a := range accounts {
@@ -265,12 +265,14 @@ func (q *request) welcome() error {
 	return q.arrive(p)
 }
 
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
-}
-
 // keptFor is how long a shown secret can be looked at again.
 const keptFor = 10 * time.Minute
+
+// people gives each account its name.
+func (q *request) people() map[ident.AccountID]string {
+	accounts, err := q.cfg.Circle.Accounts()
+	if err != nil {
+		return nil // a list without names is still a list
+	}
+	return page.People(accounts)
+}

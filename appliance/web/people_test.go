@@ -281,7 +281,7 @@ func TestAnInviteAtABoxThatIsTaken(t *testing.T) {
 	}
 	body, _ = b.post("/invite/box")
 	has(t, body, "Is it here already?", `href="http://192.168.1.41/p#`)
-	if ticket := attr(t, body, `href="`, "http://192.168.1.41/p#"); len(ticket) < 60 {
+	if ticket := between(body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
 		t.Errorf("%q has no invite", ticket)
 	}
 }

@@ -196,3 +196,26 @@ func TestForGoodNamesAlbumsAndLinks(t *testing.T) {
 		})
 	}
 }
+
+var nodeField = regexp.MustCompile(`name="node" value="([0-9a-f]+)"`)
+
+func TestRemoveAndUndo(t *testing.T) {
+	_, b := ada(t)
+	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
+	body, _ := b.post("/files/ada/a.txt?do=remove")
+	has(t, body, "“a.txt” is removed. It can come back for 30 days.", "Undo")
+	removed, _ := b.get("/removed/ada")
+	has(t, removed, "a.txt", "by Ada Brown", "Bring back")
+	node := nodeField.FindStringSubmatch(removed)
+	if node == nil {
+		t.Fatal("no node")
+	}
+	body, _ = b.post("/files/ada?do=undo", "node", node[1])
+	has(t, body, "“a.txt” is back.")
+	if removed, _ = b.get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
+		t.Errorf("still removed: %s", removed)
+	}
+	if _, code := b.post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
+		t.Errorf("a node of nothing: %d", code)
+	}
+}

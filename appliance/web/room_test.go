@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"redhen/appliance/space"
@@ -19,7 +20,7 @@ func fitsTerabyte(_ context.Context, size int64) error {
 
 func TestWhatCannotFitDoesNotBegin(t *testing.T) {
 	w, b := ada(t)
-	if a, code := b.piece("POST", "/upload/ada/film?size=2000000000000", ""); code != http.StatusInsufficientStorage || a.Again {
+	if a, code := b.post("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
 		t.Errorf("in pieces: %d %+v", code, a)
 	}
 	fs := space.New(space.Config{Store: w.store("ada"), Fits: fitsTerabyte})

@@ -28,11 +28,11 @@ func TestARevokedAccountIsOut(t *testing.T) {
 		body, _ := clara.post("/me/another")
 		return pathIn(t, body, "/enter/")
 	}()
-	upload, _ := clara.piece("POST", "/upload/clara/x.txt?size=5", "")
+	upload := clara.beginUpload("/upload/clara/x.txt?size=5")
 	if err := w.RemoveAccount(t.Context(), "clara"); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/me", "/uploads/" + upload.ID} {
+	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/me", "/uploads/" + upload} {
 		if res := clara.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusSeeOther {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}

@@ -23,11 +23,11 @@ import (
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
 	"redhen/appliance/web/care"
+	"redhen/appliance/web/files"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
-	"redhen/appliance/web/upload"
 	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
 	"redhen/images/datadisk"
@@ -275,10 +275,8 @@ type Server struct {
 	join  *joining
 	photo chan struct{}
 
-	uploads *upload.Uploads
-	smalls  *smallPictures
+	files   *files.Pages
 	shorts  *shorts
-	lists   *lists
 	guesses *guesses
 
 	arrivals *arrivals
@@ -291,13 +289,13 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), uploads: upload.New(cfg.Ran), smalls: newSmallPictures(), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
-	s.lists = &lists{now: cfg.Ran}
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
+	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran})
 	var err error
 	s.site, err = page.New(page.Config{
 		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: words.All(),
 		OnlyShows: cfg.OnlyShows,
-	}, templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
+	}, templates, files.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
 	if err != nil {
 		return nil, err
 	}
@@ -307,7 +305,7 @@ func New(cfg Config) (*Server, error) {
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
 func (s *Server) Run(ctx context.Context) error {
-	defer s.uploads.Close()
+	defer s.files.Close()
 	var errands sync.WaitGroup
 	defer errands.Wait()
 	errands.Go(func() { s.site.Run(ctx) })
@@ -361,7 +359,7 @@ func (s *Server) routes() {
 
 	s.open("GET /{$}", (*request).front)
 	s.member("GET /live/home", (*request).liveHome)
-	s.fileRoutes()
+	s.mount(s.files.Routes())
 
 	s.member("GET /circle", (*request).circlePage)
 	s.member("GET /circle/help", (*request).helpPage)
@@ -393,25 +391,25 @@ func (s *Server) routes() {
 	s.member("GET /box", (*request).boxPage)
 	s.member("POST /box", deciding((*request).wishes))
 	s.member("POST /box/names", deciding((*request).rename))
-	s.noun((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
-	s.noun((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
+	s.mount((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
+	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	if s.cfg.Naming != nil {
-		s.noun((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
+		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
 	}
 	c := &care.Pages{
 		Drills: s.cfg.Care.Drills, Scrubber: s.cfg.Care.Scrubber, Leaving: s.cfg.Circle, Updates: s.cfg.Care.Updates, Disks: s.cfg.Care.Disks,
 		Strangers: s.cfg.Care.Strangers, Near: s.cfg.Status, Wishes: s.cfg.Circle, Status: s.cfg.Status, Consents: s.consents,
 		Anew: s.cfg.Care.Anew, Claim: s.cfg.Claim, Sessions: s.cfg.Sessions,
 	}
-	s.noun(c.Routes())
+	s.mount(c.Routes())
 	for pattern, fn := range c.Open() {
 		s.open(pattern, func(q *request) error { return fn(q.Request) })
 	}
 	s.open("/", (*request).nothingHere)
 }
 
-// noun serves the pages of another package to people who are logged in.
-func (s *Server) noun(routes map[string]page.Handler) {
+// mount serves the pages of another package to people who are logged in.
+func (s *Server) mount(routes map[string]page.Handler) {
 	for pattern, fn := range routes {
 		s.members(pattern, fn)
 	}
@@ -431,25 +429,4 @@ func air(fn func(*webwifi.Pages, *page.Request) error) handler {
 		}
 		return fn(&webwifi.Pages{Air: q.cfg.Wifi, Claim: q.cfg.Claim}, q.Request)
 	}
-}
-
-func (s *Server) fileRoutes() {
-	s.member("GET /files", (*request).ownFiles)
-	s.member("GET /files/{space}", (*request).filesPage)
-	s.member("GET /files/{space}/{path...}", (*request).filesPage)
-	s.member("POST /files/{space}", (*request).changeFiles)
-	s.member("POST /files/{space}/{path...}", (*request).changeFiles)
-	s.member("GET /get/{space}/{path...}", (*request).download)
-	s.member("GET /small/{space}/{path...}", (*request).small)
-	s.member("GET /removed/{space}", (*request).removedPage)
-	s.member("GET /removed/{space}/{which}", (*request).forGood)
-	s.member("POST /removed/{space}/{which}", (*request).forGood)
-	s.member("GET /zip/{space}/{path...}", (*request).asZip)
-	s.member("GET /live/kept/{space}", (*request).liveKept)
-	s.member("GET /live/where/{space}/{path...}", (*request).liveWhere)
-
-	s.member("POST /upload/{space}/{path...}", (*request).beginUpload)
-	s.member("GET /uploads/{id}", (*request).lookUpload)
-	s.member("PUT /uploads/{id}", (*request).takePiece)
-	s.member("POST /uploads/{id}/stop", (*request).stopUpload)
 }

@@ -119,7 +119,7 @@ func TestCookie(t *testing.T) {
 func TestEveryPageNeedsASession(t *testing.T) {
 	w := newWorld(t)
 	w.found()
-	for _, path := range []string{"/", "/files", "/files/ada", "/get/ada/x", "/removed/ada", "/circle", "/invite/box", "/invite/person", "/me", "/live/home", "/live/waiting", "/circle/gone?box=Mabel"} {
+	for _, path := range []string{"/", "/files", "/files/ada", "/get/ada/x", "/small/ada/x", "/removed/ada", "/circle", "/invite/box", "/invite/person", "/me", "/live/home", "/live/waiting", "/circle/gone?box=Mabel"} {
 		b := w.browser()
 		b.cookies[sessionCookie] = "forged"
 		res := b.do(httptest.NewRequest("GET", path, nil))

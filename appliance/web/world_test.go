@@ -444,3 +444,17 @@ func (b *browser) send(path, kind string, body io.Reader) (string, int) {
 	b.path = path
 	return b.body(res), res.StatusCode
 }
+
+func ada(t *testing.T) (*world, *browser) {
+	t.Helper()
+	w := newWorld(t)
+	w.found()
+	return w, w.loggedIn("ada")
+}
+
+// between returns what stands between two texts.
+func between(s, from, to string) string {
+	_, rest, _ := strings.Cut(s, from)
+	got, _, _ := strings.Cut(rest, to)
+	return got
+}

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"errors"
@@ -79,7 +79,7 @@ func (p place) store(u *uploaded, part *multipart.Part, left int64) {
 	}
 	if err != nil {
 		if p.R.Context().Err() == nil && !errors.Is(err, space.ErrBadName) {
-			p.cfg.Logger.Info("upload", "err", err)
+			p.Logger.Info("upload", "err", err)
 		}
 		u.failed(p, name, err)
 		return

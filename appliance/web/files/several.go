@@ -1,6 +1,7 @@
-package web
+package files
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -34,7 +35,7 @@ func (p place) several(f *page.Form) error {
 		return p.removeSeveral(infos)
 	case "zip":
 		_, name := space.Split(p.path)
-		return p.sendZip(orElse(name, p.space), infos)
+		return p.sendZip(cmp.Or(name, p.space), infos)
 	}
 	return space.ErrNotFound
 }

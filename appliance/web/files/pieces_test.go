@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"encoding/json"
@@ -12,11 +12,10 @@ import (
 	"redhen/appliance/space"
 )
 
-// send sends a piece as the script of the pages does.
+// piece sends a piece as the script of the pages does.
 func (b *browser) piece(method, path, body string) (a pieceAnswer, code int) {
 	b.t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
-	r.Header.Set("Origin", "http://"+b.host)
 	if body != "" {
 		r.Header.Set("Content-Type", "application/octet-stream")
 	}
@@ -64,7 +63,6 @@ func TestUploadInPieces(t *testing.T) {
 // be stored is said in words.
 func TestPiecesAreRefused(t *testing.T) {
 	w, b := ada(t)
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	a, _ := b.piece("POST", "/upload/ada/x.txt?size=5", "")
 	ben := w.loggedIn("ben")
 	if p, code := ben.piece("PUT", "/uploads/"+a.ID+"?at=0", "hello"); code != http.StatusNotFound || p.Why == "" {
@@ -87,18 +85,13 @@ func TestPiecesAreRefused(t *testing.T) {
 	if code != http.StatusInsufficientStorage || !strings.Contains(p.Why, "no room left") || p.Again {
 		t.Errorf("ten gigabytes into a full box: %d %+v", code, p)
 	}
-	r := httptest.NewRequest("PUT", "/uploads/"+a.ID+"?at=0", strings.NewReader("hello"))
-	r.Header.Set("Origin", "http://evil.example")
-	if res := b.do(r); res.StatusCode != http.StatusForbidden {
-		t.Errorf("from another page: %d", res.StatusCode)
-	}
 }
 
-// TestRunEndsUploads: no store is left running when the box stops.
-func TestRunEndsUploads(t *testing.T) {
+// TestCloseEndsUploads: no store is left running when the box stops.
+func TestCloseEndsUploads(t *testing.T) {
 	w, b := ada(t)
 	a, _ := b.piece("POST", "/upload/ada/x.txt?size=5", "")
-	w.server.uploads.Close()
+	w.pages.Close()
 	if _, code := b.piece("GET", "/uploads/"+a.ID, ""); code != http.StatusNotFound {
 		t.Errorf("%d", code)
 	}
@@ -116,7 +109,6 @@ func TestABrokenPieceCanBeSentAgain(t *testing.T) {
 	_, b := ada(t)
 	a, _ := b.piece("POST", "/upload/ada/x.txt?size=5", "")
 	r := httptest.NewRequest("PUT", "/uploads/"+a.ID+"?at=0", io.MultiReader(strings.NewReader("he"), slowBody{}))
-	r.Header.Set("Origin", "http://"+b.host)
 	r.Header.Set("Content-Type", "application/octet-stream")
 	res := b.do(r)
 	var got pieceAnswer

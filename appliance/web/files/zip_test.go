@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"bytes"
@@ -28,13 +28,10 @@ func TestAZipHasNoPartOfAFileAndWaitsOnce(t *testing.T) {
 	w, b := ada(t)
 	small := strings.Repeat("y", chunk.Size/4)
 	b.upload("/files/ada?do=upload", "files", "a.bin", strings.Repeat("\x00", zipHolds+4*chunk.Size), "b.bin", small, "c.bin", small, "hens.txt", "red hens")
-	r := httptest.NewRequest("GET", "http://"+b.host+"/zip/ada/", nil)
-	r.Header.Set("Cookie", sessionCookie+"="+b.cookies[sessionCookie])
-	now := time.Now()
-	w.now = func() time.Time { return now }
+	r := httptest.NewRequest("GET", "/zip/ada/", nil)
 	synctest.Test(t, func(t *testing.T) {
 		begun, answer := time.Now(), failing{httptest.NewRecorder(), w.store("ada").LoseBytes}
-		w.server.ServeHTTP(answer, r)
+		b.server.ServeHTTP(answer, r)
 		got := unzip(t, answer.Body.Bytes())
 		if len(got) != 2 || got["hens.txt"] != "red hens" || !bytes.Contains(answer.Body.Bytes()[:100], []byte("a.bin")) {
 			t.Errorf("%q", slices.Sorted(maps.Keys(got)))

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"cmp"
@@ -56,17 +56,17 @@ func (p place) order() order {
 	return asked
 }
 
-// arrange sorts a list: folders, files, and at the end what computers left for themselves.
-func arrange(list []space.Info, by order) {
+// sortList sorts a list: folders, files, and at the end what computers left for themselves.
+func sortList(list []space.Info, by order) {
 	alphabet.Sort(list, func(i space.Info) string { return i.Name })
 	type ranked struct {
-		shelf    int
+		group    int
 		value    int64 // the larger comes first
 		alphabet int
 	}
 	ranks := make([]ranked, len(list))
 	for i, info := range list {
-		ranks[i] = ranked{shelf: shelfOf(info), alphabet: i}
+		ranks[i] = ranked{group: groupOf(info), alphabet: i}
 		switch {
 		case info.Dir:
 		case by == byTime:
@@ -76,7 +76,7 @@ func arrange(list []space.Info, by order) {
 		}
 	}
 	slices.SortFunc(ranks, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.shelf, b.shelf), cmp.Compare(b.value, a.value), cmp.Compare(a.alphabet, b.alphabet))
+		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value), cmp.Compare(a.alphabet, b.alphabet))
 	})
 	sorted := make([]space.Info, len(list))
 	for i, r := range ranks {
@@ -85,8 +85,8 @@ func arrange(list []space.Info, by order) {
 	copy(list, sorted)
 }
 
-// shelfOf is 0 for folders, 1 for files, 2 for leftovers.
-func shelfOf(i space.Info) int {
+// groupOf is 0 for folders, 1 for files, 2 for leftovers.
+func groupOf(i space.Info) int {
 	switch {
 	case kind.Leftover(i.Name):
 		return 2
@@ -146,7 +146,7 @@ func (p place) showFolder(f *page.Form) error {
 		if l.Page = body.Page; body.Query == "" {
 			l.Folder, l.Picked = body.URL, body.Pick && asked.Get("pick") == info.Name
 		}
-		if shelfOf(info) == 2 {
+		if groupOf(info) == 2 {
 			body.Left = append(body.Left, l)
 		} else {
 			body.Lines = append(body.Lines, l)
@@ -172,7 +172,7 @@ func (p place) list(query string, by order) (list []space.Info, more bool, err e
 		return list, false, err
 	}
 	list, more, err = p.fs.Search(p.R.Context(), query, maxFound)
-	arrange(list, by)
+	sortList(list, by)
 	return list, more, err
 }
 

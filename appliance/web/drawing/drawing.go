@@ -1,9 +1,11 @@
-package web
+// Package drawing draws the houses of a circle as SVG, with their links and their copies.
+package drawing
 
 import (
 	"fmt"
 	"html/template"
 	"math"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -22,19 +24,34 @@ const (
 	nameLetter, howLetter = 10.0, 7.0
 )
 
-// house is one house of the drawing: its middle, and its size.
+// drawnHouse is one house of the drawing: its middle, and its size.
 type drawnHouse struct {
 	status.House
 	x, y, size float64
 	eggs, nest int // copies it has completely, of those it could have
 }
 
-// drawHouses draws the houses of a circle, how they are linked, and the copies as
+// Circle draws the houses of a circle, how they are linked, and the copies as
 // eggs: one for each space that the house has completely. The same facts stand in
 // the table below it.
-func drawHouses(r status.Report, w *words.Words) template.HTML {
+func Circle(r status.Report, w *words.Words) template.HTML {
 	houses, height := placeHouses(r)
 	return drawList(houses, height, w.Say("drawing.label", "n", len(houses)))
+}
+
+// Space draws the houses of a circle with one egg for one space.
+func Space(r status.Report, s status.Space, w *words.Words) template.HTML {
+	r.Houses = slices.Clone(r.Houses)
+	list, height := placeHouses(r)
+	for i, h := range list {
+		list[i].nest, list[i].eggs = 0, 0
+		if slices.Contains(s.Houses, h.Name) {
+			list[i].nest, list[i].eggs = 1, 1
+		} else if slices.ContainsFunc(s.Late, func(l status.Late) bool { return l.House == h.Name }) {
+			list[i].nest = 1
+		}
+	}
+	return drawList(list, height, w.Say("where.label", "houses", strings.Join(s.Houses, ", ")))
 }
 
 // drawList draws houses whose places are known.

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"encoding/hex"
@@ -72,7 +72,7 @@ func (p place) backToPage(dir, by, value string, n page.Note) error {
 // keptWords says in how many houses a write is.
 func (p place) keptWords(kept int) string {
 	if r, err := p.cfg.Status.Report(p.R.Context()); err == nil && kept <= 1 {
-		if s, ok := spaceNamed(r, p.space); ok && s.Possible <= 1 {
+		if s, ok := r.Space(p.space); ok && s.Possible <= 1 {
 			return p.Say("kept.here") // on its way to nobody
 		}
 	}

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"context"
@@ -63,7 +63,7 @@ func (q *request) pieceState(id string, st upload.State, err error) error {
 	}
 	why := space.ExplainIn(q.Words, err)
 	if why.Status == http.StatusInternalServerError {
-		q.cfg.Logger.Error("upload", "err", err)
+		q.Logger.Error("upload", "err", err)
 	}
 	a.Why, a.Again = why.String(), errors.Is(err, space.ErrCut)
 	return q.answerPiece(why.Status, a)
@@ -144,7 +144,7 @@ func (q *request) takePiece() error {
 	if err != nil {
 		return q.pieceState(id, upload.State{}, upload.ErrElsewhere)
 	}
-	st, err := q.uploads.Piece(q.R.Context(), q.Who.Account, id, at, &patientBody{q.R.Body, http.NewResponseController(q.W)})
+	st, err := q.uploads.Piece(q.R.Context(), q.Who.Account, id, at, &timeoutBody{q.R.Body, http.NewResponseController(q.W)})
 	return q.pieceState(id, st, err)
 }
 
@@ -158,14 +158,14 @@ func (q *request) stopUpload() error {
 // good-bye, and comes again with the same piece.
 const silence = 15 * time.Second
 
-// patientBody ends when nothing comes for too long.
-type patientBody struct {
+// timeoutBody ends when nothing comes for too long.
+type timeoutBody struct {
 	io.Reader
 	line *http.ResponseController
 }
 
 // Read reads on.
-func (b *patientBody) Read(p []byte) (int, error) {
+func (b *timeoutBody) Read(p []byte) (int, error) {
 	_ = b.line.SetReadDeadline(time.Now().Add(silence)) // not every test has a line
 	n, err := b.Reader.Read(p)
 	if err != nil {

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"context"
@@ -15,58 +15,58 @@ import (
 )
 
 const (
-	maxSmall = 512              // small pictures that are kept, of some kilobytes each
-	smallFor = 15 * time.Second // how long one may take to be made
+	maxThumbs    = 512              // small pictures that are kept, of some kilobytes each
+	thumbTimeout = 15 * time.Second // how long one may take to be made
 )
 
-// smallPictures keeps the small pictures that were made last, by the version of the
+// thumbnails keeps the small pictures that were made last, by the version of the
 // file; a drawn icon for what none can be made of. It makes one at a time.
-type smallPictures struct {
+type thumbnails struct {
 	turn chan struct{}
 
 	mu   sync.Mutex // guards what follows
-	made map[string]smallPicture
+	made map[string]thumbnail
 	last []string // the versions in made, the oldest first
 }
 
-// smallPicture is one, or the class of the file whose icon stands for it.
-type smallPicture struct {
+// thumbnail is one, or the class of the file whose icon stands for it.
+type thumbnail struct {
 	jpeg []byte
 	icon kind.Class
 }
 
-func newSmallPictures() *smallPictures {
-	return &smallPictures{turn: make(chan struct{}, 1), made: map[string]smallPicture{}}
+func newThumbnails() *thumbnails {
+	return &thumbnails{turn: make(chan struct{}, 1), made: map[string]thumbnail{}}
 }
 
-func (s *smallPictures) get(version string) (b smallPicture, ok bool) {
+func (s *thumbnails) get(version string) (b thumbnail, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b, ok = s.made[version]
 	return b, ok
 }
 
-func (s *smallPictures) put(version string, b smallPicture) {
+func (s *thumbnails) put(version string, b thumbnail) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, twice := s.made[version]; twice {
 		return
 	}
-	if len(s.last) == maxSmall {
+	if len(s.last) == maxThumbs {
 		delete(s.made, s.last[0])
 		s.last = s.last[1:]
 	}
 	s.made[version], s.last = b, append(s.last, version)
 }
 
-// small answers with the small picture of a file. Whatever is in the way, there is an icon:
+// thumbnail answers with the small picture of a file. Whatever is in the way, there is an icon:
 // a list has no broken pictures.
-func (q *request) small() error {
+func (q *request) thumbnail() error {
 	p, err := q.place()
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithTimeout(q.R.Context(), smallFor)
+	ctx, end := context.WithTimeout(q.R.Context(), thumbTimeout)
 	defer end()
 	q.R = q.R.WithContext(ctx)
 	file, err := p.open()
@@ -76,7 +76,7 @@ func (q *request) small() error {
 	defer file.Close()
 	h := q.W.Header()
 	h.Set("Cache-Control", "private, max-age=2592000, immutable") // its address names the version
-	b, err := q.smalls.of(ctx, file)
+	b, err := q.thumbs.of(ctx, file)
 	if err != nil { // it may be there later
 		named, _ := kind.OfName(file.Info().Name)
 		b.icon = named.Class
@@ -105,7 +105,7 @@ func (q *request) icon(c kind.Class) ([]byte, error) {
 }
 
 // of returns the small picture of a file, an icon when none can be made.
-func (s *smallPictures) of(ctx context.Context, file *space.File) (b smallPicture, err error) {
+func (s *thumbnails) of(ctx context.Context, file *space.File) (b thumbnail, err error) {
 	version := file.Info().ETag()
 	if b, ok := s.get(version); ok {
 		return b, nil
@@ -128,7 +128,7 @@ func (s *smallPictures) of(ctx context.Context, file *space.File) (b smallPictur
 	return b, err // its bytes may come later
 }
 
-func draw(file *space.File) (b smallPicture, err error) {
+func draw(file *space.File) (b thumbnail, err error) {
 	sight, err := file.Look()
 	b.icon = sight.Kind.Class
 	if err != nil || !sight.Kind.Drawn() || file.Info().Size > picture.MaxBytes {

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"fmt"
@@ -13,17 +13,12 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"redhen/appliance/space"
-	"redhen/provision/ident"
 )
 
 // put stores files past the pages, as a program does.
 func (w *world) put(t testing.TB, files map[string]string) {
 	t.Helper()
-	a, err := w.Account("ada")
-	if err != nil {
-		t.Fatal(err)
-	}
-	fs, err := w.Space(t.Context(), ident.AccountID(a.ID), "ada")
+	fs, err := w.Space(t.Context(), idOf("ada"), "ada")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,13 +81,13 @@ func TestALargeListIsRight(t *testing.T) {
 	}
 	w.put(t, files)
 	b.get("/files/ada")
-	if len(w.server.lists.kept) != 1 {
-		t.Fatalf("%d lists are kept", len(w.server.lists.kept))
+	if len(w.pages.lists.kept) != 1 {
+		t.Fatalf("%d lists are kept", len(w.pages.lists.kept))
 	}
 	w.put(t, map[string]string{"A new one.txt": ""})
 	body, _ := b.get("/files/ada")
-	if got := shown(body); got[0] != "A new one.txt" || len(w.server.lists.kept) != 1 {
-		t.Errorf("%s is first; %d lists", got[0], len(w.server.lists.kept))
+	if got := shown(body); got[0] != "A new one.txt" || len(w.pages.lists.kept) != 1 {
+		t.Errorf("%s is first; %d lists", got[0], len(w.pages.lists.kept))
 	}
 }
 
@@ -188,7 +183,7 @@ func BenchmarkFolder(b *testing.B) {
 	for _, by := range orders() {
 		b.Run(string(by), func(b *testing.B) {
 			for b.Loop() {
-				arrange(append([]space.Info(nil), list...), by)
+				sortList(append([]space.Info(nil), list...), by)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"context"
@@ -95,7 +95,7 @@ func (z *zipping) addAll(ctx context.Context, infos []space.Info, into *parcel.F
 
 // folder packs one, and returns where it stands.
 func (z *zipping) folder(ctx context.Context, dir space.Info, into *parcel.Folder) string {
-	inner, err := into.Folder(dir.Name, moment(dir).In(z.cfg.Now().Location()))
+	inner, err := into.Folder(dir.Name, moment(dir).In(z.Now().Location()))
 	if z.broken = err; err == nil {
 		z.addAll(ctx, z.list(ctx, dir), inner)
 	}
@@ -109,7 +109,7 @@ func (z *zipping) addDeep(ctx context.Context) {
 	}
 	var into *parcel.Folder
 	var lines []string
-	into, z.broken = z.out.Top().Folder(z.Say("zip.deep.folder"), z.cfg.Now())
+	into, z.broken = z.out.Top().Folder(z.Say("zip.deep.folder"), z.Now())
 	for i := 0; i < len(z.deep) && z.broken == nil; i++ { // they become more on the way
 		dir := z.deep[i]
 		lines = append(lines, z.Say("zip.deep", "here", z.folder(ctx, dir, into), "name", dir.Path))
@@ -150,7 +150,7 @@ func (z *zipping) file(ctx context.Context, info space.Info, into *parcel.Folder
 		return err
 	}
 	var w io.Writer
-	w, z.broken = into.File(sight.Kind.Called(info.Name), moment(info).In(z.cfg.Now().Location()), sight.Kind.Class == kind.Text)
+	w, z.broken = into.File(sight.Kind.Called(info.Name), moment(info).In(z.Now().Location()), sight.Kind.Class == kind.Text)
 	for at := int64(0); z.broken == nil && len(z.head) > 0; {
 		if _, z.broken = w.Write(z.head); z.broken != nil {
 			break
@@ -208,7 +208,7 @@ func (z *zipping) note(into *parcel.Folder, name, text string, lines []string) {
 	if len(lines) == 0 || z.broken != nil {
 		return
 	}
-	w, err := into.File(name, z.cfg.Now(), true)
+	w, err := into.File(name, z.Now(), true)
 	if err == nil {
 		_, err = io.WriteString(w, "\ufeff"+text+"\r\n\r\n"+strings.Join(lines, "\r\n")+"\r\n")
 	}

@@ -1,8 +1,7 @@
-package web
+package files
 
 import (
 	"errors"
-	"net/http"
 	"net/url"
 	"path"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
-	"redhen/provision/ident"
 	"redhen/provision/picture"
 )
 
@@ -190,15 +188,6 @@ func (p place) sight() (s space.Sight) {
 	return s
 }
 
-// people gives each account its name.
-func (q *request) people() map[ident.AccountID]string {
-	accounts, err := q.cfg.Circle.Accounts()
-	if err != nil {
-		return nil // a list without names is still a list
-	}
-	return page.People(accounts)
-}
-
 // folders lists where a file can be moved to: at most maxMoveTo folders, the upper ones first.
 func (p place) folders() (list []string, err error) {
 	list = []string{"/"}
@@ -220,48 +209,4 @@ func (p place) folders() (list []string, err error) {
 	}
 	alphabet.Sort(list, func(path string) string { return path })
 	return list, nil
-}
-
-// download sends a file, or a part of it, as it is in one version.
-func (q *request) download() error {
-	p, err := q.place()
-	if err != nil {
-		return err
-	}
-	file, err := p.open()
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	info := file.Info()
-	sight, err := file.Look()
-	if err != nil {
-		return err // better a sentence than half a file
-	}
-	how := "inline"
-	if !sight.Kind.Shown() || q.R.URL.Query().Has("save") {
-		how = "attachment"
-	}
-	h := q.W.Header()
-	h.Set("Content-Type", browserType(sight))
-	h.Set("Content-Disposition", disposition(how, sight.Kind.Called(info.Name)))
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
-	h.Set("Cache-Control", "private, no-cache")
-	h.Set("ETag", info.ETag())
-	http.ServeContent(q.W, q.R, "", info.ModTime, file)
-	return nil
-}
-
-// browserType is the media type for a browser, which shows any text as a plain one, and
-// is told nothing that could have it run what somebody stored.
-func browserType(s space.Sight) string {
-	switch {
-	case s.Kind.Class == kind.Text:
-		return "text/plain; charset=" + s.Coding.Name
-	case !s.Kind.Shown() && s.Kind.Media != "application/pdf" && s.Kind.Class != kind.Picture:
-		return "application/octet-stream"
-	case s.Kind.Media == "image/svg+xml":
-		return "application/octet-stream"
-	}
-	return s.Kind.Media
 }

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"archive/zip"
@@ -108,16 +108,4 @@ func (b *browser) zipOf(path string, pairs ...string) map[string]string {
 		b.t.Fatalf("%d: %s", code, body)
 	}
 	return unzip(b.t.(*testing.T), []byte(body))
-}
-
-func TestWhereIsThisFile(t *testing.T) {
-	w, b := ada(t)
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	w.admit(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
-	body, _ := b.get("/files/ada/hens.txt")
-	has(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
-	w.away[boxKey(3).BoxID()] = true
-	body, _ = b.get("/files/ada/hens.txt")
-	has(t, body, "Everything here is in 2 of 3 houses so far", "Hill Farm", "is not in reach")
 }

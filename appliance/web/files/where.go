@@ -1,12 +1,11 @@
-package web
+package files
 
 import (
 	"html/template"
 	"slices"
-	"strings"
 
 	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/web/drawing"
 )
 
 // whereBody says in which houses a file is.
@@ -30,17 +29,17 @@ func (p place) where() (b whereBody) {
 	b.Live = p.urlOf("/live/where", p.path)
 	r, err := p.cfg.Status.Report(p.R.Context())
 	if err != nil {
-		p.cfg.Logger.Warn("report", "err", err)
+		p.Logger.Warn("report", "err", err)
 		b.Words = p.Say("kept.unknown")
 		return b
 	}
-	s, ok := spaceNamed(r, p.space)
+	s, ok := r.Space(p.space)
 	if b.Words = p.kept(s); !ok || !s.Known {
 		b.Words = p.Say("kept.unknown")
 		return b
 	}
 	b.Known, b.Growing = true, !s.Complete()
-	b.Drawing = drawWhere(r, s, p.Words)
+	b.Drawing = drawing.Space(r, s, p.Words)
 	for _, h := range r.Houses {
 		if row, ok := p.whereRow(s, h); ok {
 			b.Rows = append(b.Rows, row)
@@ -62,21 +61,6 @@ func (p place) whereRow(s status.Space, h status.House) (whereRow, bool) {
 		return whereRow{h.Name, p.Say("where.away"), false}, true
 	}
 	return whereRow{h.Name, p.Say("where.growing"), false}, true
-}
-
-// drawWhere draws the houses of a circle with one egg for one space.
-func drawWhere(r status.Report, s status.Space, w *words.Words) template.HTML {
-	r.Houses = slices.Clone(r.Houses)
-	list, height := placeHouses(r)
-	for i, h := range list {
-		list[i].nest, list[i].eggs = 0, 0
-		if slices.Contains(s.Houses, h.Name) {
-			list[i].nest, list[i].eggs = 1, 1
-		} else if slices.ContainsFunc(s.Late, func(l status.Late) bool { return l.House == h.Name }) {
-			list[i].nest = 1
-		}
-	}
-	return drawList(list, height, w.Say("where.label", "houses", strings.Join(s.Houses, ", ")))
 }
 
 func (q *request) liveWhere() error { return q.livePlace("file", "where") }

@@ -1,4 +1,4 @@
-package web
+package files
 
 import (
 	"slices"
@@ -16,24 +16,24 @@ const (
 	roughFor  = 10 * listedFor
 )
 
-// lists keeps the large folders that were read last, sorted: whoever goes through 100,000
+// listCache keeps the large folders that were read last, sorted: whoever goes through 100,000
 // photos has them read and sorted once, and not for each page. After a change of the space
 // it is read again; but whoever asks roughly, for the folders in it, gets it as it was.
-type lists struct {
+type listCache struct {
 	now func() time.Time
 
-	mu   sync.Mutex // guards kept
-	kept []kept     // the one used last at the end
+	mu   sync.Mutex   // guards kept
+	kept []cachedList // the one used last at the end
 }
 
-type kept struct {
-	which   listOf
+type cachedList struct {
+	which   listKey
 	list    []space.Info
 	changed <-chan struct{}
 	read    time.Time
 }
 
-func (k kept) fresh(now time.Time) bool {
+func (k cachedList) fresh(now time.Time) bool {
 	select {
 	case <-k.changed:
 		return false
@@ -42,24 +42,24 @@ func (k kept) fresh(now time.Time) bool {
 	}
 }
 
-type listOf struct {
+type listKey struct {
 	owner       ident.AccountID
 	space, path string
 	by          order
 }
 
 // of returns all that is in a folder. Nobody may change the list.
-func (l *lists) of(p place, by order) ([]space.Info, error) {
-	return l.get(p, by, kept.fresh)
+func (l *listCache) of(p place, by order) ([]space.Info, error) {
+	return l.get(p, by, cachedList.fresh)
 }
 
 // roughly returns all that is in a folder, or was some minutes ago.
-func (l *lists) roughly(p place) ([]space.Info, error) {
-	return l.get(p, byName, func(kept, time.Time) bool { return true })
+func (l *listCache) roughly(p place) ([]space.Info, error) {
+	return l.get(p, byName, func(cachedList, time.Time) bool { return true })
 }
 
-func (l *lists) get(p place, by order, good func(kept, time.Time) bool) ([]space.Info, error) {
-	which := listOf{p.Who.Account, p.space, p.path, by}
+func (l *listCache) get(p place, by order, good func(cachedList, time.Time) bool) ([]space.Info, error) {
+	which := listKey{p.Who.Account, p.space, p.path, by}
 	if k, ok := l.find(which); ok && good(k, l.now()) {
 		return k.list, nil
 	}
@@ -68,36 +68,36 @@ func (l *lists) get(p place, by order, good func(kept, time.Time) bool) ([]space
 	if err != nil {
 		return nil, err
 	}
-	arrange(list, by)
+	sortList(list, by)
 	if len(list) >= largeList {
-		l.keep(kept{which, list, changed, l.now()})
+		l.keep(cachedList{which, list, changed, l.now()})
 	}
 	return list, nil
 }
 
-func (l *lists) find(which listOf) (kept, bool) {
+func (l *listCache) find(which listKey) (cachedList, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.kept = slices.DeleteFunc(l.kept, func(k kept) bool { return l.now().Sub(k.read) > roughFor })
-	i := slices.IndexFunc(l.kept, func(k kept) bool { return k.which == which })
+	l.kept = slices.DeleteFunc(l.kept, func(k cachedList) bool { return l.now().Sub(k.read) > roughFor })
+	i := slices.IndexFunc(l.kept, func(k cachedList) bool { return k.which == which })
 	if i < 0 {
-		return kept{}, false
+		return cachedList{}, false
 	}
 	k := l.kept[i]
 	l.kept = append(slices.Delete(l.kept, i, i+1), k)
 	return k, true
 }
 
-func (l *lists) keep(k kept) {
+func (l *listCache) keep(k cachedList) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.kept = append(slices.DeleteFunc(l.kept, func(old kept) bool { return old.which == k.which }), k)
+	l.kept = append(slices.DeleteFunc(l.kept, func(old cachedList) bool { return old.which == k.which }), k)
 	for n := l.names(); n > maxListed; n = l.names() {
 		l.kept = slices.Delete(l.kept, 0, 1)
 	}
 }
 
-func (l *lists) names() (n int) {
+func (l *listCache) names() (n int) {
 	for _, k := range l.kept {
 		n += len(k.list)
 	}
@@ -105,7 +105,7 @@ func (l *lists) names() (n int) {
 }
 
 // forget is for whoever has just changed something, and wants to see it.
-func (l *lists) forget() {
+func (l *listCache) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.kept = nil

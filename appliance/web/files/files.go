@@ -1,0 +1,108 @@
+// Package files is the pages of people's files: folders, one file with its versions, uploads,
+// downloads, zips, and what was removed. Package web has checked who asks.
+package files
+
+import (
+	"context"
+	"embed"
+	"time"
+
+	"redhen/appliance/space"
+	"redhen/appliance/status"
+	"redhen/appliance/trash"
+	"redhen/appliance/web/page"
+	"redhen/appliance/web/upload"
+	"redhen/appliance/words"
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+)
+
+// Templates are the pages.
+//
+//go:embed templates
+var Templates embed.FS
+
+// Spaces finds the spaces that an account may see.
+type Spaces interface {
+	// Space returns the account's view of one, space.ErrNotFound when it has none of that name.
+	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+}
+
+// People are the accounts of the circle; *circle.Circle has them.
+type People interface {
+	Accounts() ([]directory.Account, error)
+}
+
+// Reports say in which houses files are, and which removed ones went to make room; *status.Watch does.
+type Reports interface {
+	Report(ctx context.Context) (status.Report, error)
+	RoomMade(whose ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
+}
+
+// Config is what the pages stand on. All of it is needed.
+type Config struct {
+	Spaces Spaces
+	People People
+	Status Reports
+	Trash  trash.Trash
+	Ran    func() time.Time // with a monotonic reading, by which things in memory end
+}
+
+// Pages are the pages. They are safe for concurrent use.
+type Pages struct {
+	cfg     Config
+	uploads *upload.Uploads
+	thumbs  *thumbnails
+	lists   *listCache
+}
+
+// New returns the pages.
+func New(cfg Config) *Pages {
+	return &Pages{cfg: cfg, uploads: upload.New(cfg.Ran), thumbs: newThumbnails(), lists: &listCache{now: cfg.Ran}}
+}
+
+// Close ends the uploads that are under way.
+func (p *Pages) Close() { p.uploads.Close() }
+
+// Routes lists what people who are logged in may open, and send.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET /files":                        p.handler((*request).ownFiles),
+		"GET /files/{space}":                p.handler((*request).filesPage),
+		"GET /files/{space}/{path...}":      p.handler((*request).filesPage),
+		"POST /files/{space}":               p.handler((*request).changeFiles),
+		"POST /files/{space}/{path...}":     p.handler((*request).changeFiles),
+		"GET /get/{space}/{path...}":        p.handler((*request).download),
+		"GET /small/{space}/{path...}":      p.handler((*request).thumbnail),
+		"GET /removed/{space}":              p.handler((*request).removedPage),
+		"GET /removed/{space}/{which}":      p.handler((*request).forGood),
+		"POST /removed/{space}/{which}":     p.handler((*request).forGood),
+		"GET /zip/{space}/{path...}":        p.handler((*request).asZip),
+		"GET /live/kept/{space}":            p.handler((*request).liveKept),
+		"GET /live/where/{space}/{path...}": p.handler((*request).liveWhere),
+
+		"POST /upload/{space}/{path...}": p.handler((*request).beginUpload),
+		"GET /uploads/{id}":              p.handler((*request).lookUpload),
+		"PUT /uploads/{id}":              p.handler((*request).takePiece),
+		"POST /uploads/{id}/stop":        p.handler((*request).stopUpload),
+	}
+}
+
+// request is one request to these pages.
+type request struct {
+	*Pages
+	*page.Request
+}
+
+func (p *Pages) handler(fn func(*request) error) page.Handler {
+	return func(q *page.Request) error { return fn(&request{p, q}) }
+}
+
+// people gives each account its name.
+func (q *request) people() map[ident.AccountID]string {
+	accounts, err := q.cfg.People.Accounts()
+	if err != nil {
+		return nil // a list without names is still a list
+	}
+	return page.People(accounts)
+}
