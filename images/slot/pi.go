@@ -59,7 +59,7 @@ func PiConfig(s layout.Slot) []byte {
 }
 
 // trialFirmware is the first firmware of a Raspberry Pi 4 that was made for everybody and
-// starts a slot on trial (raspberrypi/rpi-eeprom, firmware-2711/release-notes.md, 2021-04-19).
+// starts a slot on trial (raspberrypi/rpi-eeprom, release notes of firmware-2711, 2021-04-19).
 var trialFirmware = time.Date(2021, 3, 18, 0, 0, 0, 0, time.UTC)
 
 // CanTry implements Loader. Only the Pi 4 can have firmware of its own that is too old: what

@@ -334,7 +334,7 @@ func TestABodyHasOneEncoding(t *testing.T) {
 
 // What a name is, and which names are equal, must not change with a newer Go or
 // x/text while boxes of two versions work together. When this fails after an
-// update, characters were added: the new rule needs a format level (DESIGN §11).
+// update, characters were added: the new rule needs a format level.
 func TestNameRulesHaveNotMoved(t *testing.T) {
 	h := sha256.New()
 	for r := rune(0); r <= unicode.MaxRune; r++ {

@@ -300,7 +300,7 @@ func (b removal) rule(s *State) (rule, error) {
 
 func (b removal) apply(s *State, n uint64) { s.leave(b.Box, b.status, b.Replacement, b.Time, n) }
 
-// removers is the rule for gone and stolen (DESIGN §2): the other keepers, one
+// removers is the rule for gone and stolen: the other keepers, one
 // of them, or two when the circle has three keepers or more. Where one keeper
 // keeps all boxes, that keeper.
 func (s *State) removers(box Box) rule {

@@ -19,7 +19,7 @@ import (
 const (
 	// Version is the format that this package writes, and the only one it reads.
 	Version = 1
-	// MaxSize is the largest ticket in bytes, before it is text (DESIGN §8).
+	// MaxSize is the largest ticket in bytes, before it is text.
 	MaxSize = 125
 	// MaxAddrs is the number of addresses that a ticket carries.
 	MaxAddrs = 3

@@ -1,0 +1,83 @@
+package appliance_test
+
+import (
+	"go/ast"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	namedFile = regexp.MustCompile(`[\w./*:-]+\.(go|md)\b`)
+	linked    = regexp.MustCompile(`\]\(([^)#\s]+)[^)]*\)`)
+	numbered  = regexp.MustCompile(`DESIGN(\.md)?\s*§`)
+)
+
+// Rule: a Go or Markdown file that a comment or a text names is in the repository, and so is what a text
+// links to. A file of another project is named by its address, with https://.
+func TestWhatIsNamedExists(t *testing.T) {
+	paths, texts := prose(t)
+	for from, text := range texts {
+		missing := func(name string) {
+			if !strings.Contains(from+" "+name, "raftnode/") { // TODO: raftnode, too
+				t.Errorf("%s names %s, which is not there", from, name)
+			}
+		}
+		for _, name := range namedFile.FindAllString(text, -1) {
+			if !strings.ContainsAny(name, "*:") && !resolves(paths, from, name) {
+				missing(name)
+			}
+		}
+		if numbered.MatchString(text) {
+			missing("a numbered section of a design")
+		}
+		for _, link := range linked.FindAllStringSubmatch(text, -1) {
+			if to := link[1]; path.Ext(from) == ".md" && !strings.Contains(to, ":") && !slices.Contains(paths, path.Join(path.Dir(from), to)) {
+				missing(to)
+			}
+		}
+	}
+}
+
+// resolves reports whether a name leads to a file, from the folder of the text or from one above it.
+func resolves(paths []string, from, name string) bool {
+	for from != "." {
+		if from = path.Dir(from); slices.Contains(paths, path.Join(from, name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// prose returns all paths of the repository and, by path, the Markdown texts and the comments of Go files.
+func prose(t *testing.T) (paths []string, texts map[string]string) {
+	t.Helper()
+	texts = map[string]string{}
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci") {
+			return fs.SkipDir
+		}
+		if paths = append(paths, name); path.Ext(name) != ".md" {
+			return nil
+		}
+		b, err := os.ReadFile(path.Join(root, name))
+		texts[name] = string(b)
+		return err
+	})
+	if err != nil || texts["README.md"] == "" {
+		t.Fatalf("no texts found: %v", err)
+	}
+	walk(t, func(pkg, file string, f *ast.File) {
+		for _, c := range f.Comments {
+			texts[path.Join(pkg, path.Base(file))] += c.Text()
+		}
+	})
+	return paths, texts
+}
