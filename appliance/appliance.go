@@ -204,7 +204,7 @@ func open(cfg Config, makeWay func()) (_ *Appliance, err error) {
 }
 
 func (a *Appliance) openState() error {
-	unlock, err := lock(a.cfg.Dir)
+	unlock, err := statedir.Acquire(a.cfg.Dir)
 	if err != nil {
 		return err
 	}

@@ -94,24 +94,3 @@ func (a *Appliance) noteFlood(ctx context.Context, what string, f ingress.Flood,
 	}
 	return err
 }
-
-// tellFlood has the diary of each circle that visitors come to through this relay say
-// that strangers crowd it. One box of a circle is enough.
-func (r *Relay) tellFlood(f ingress.Flood) {
-	r.cfg.Logger.Warn("visitors turned away", "number", f.Refused)
-	ctx, done := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer done()
-	var all sync.WaitGroup
-	for _, boxes := range r.host.Visited() {
-		all.Go(func() {
-			for _, b := range boxes {
-				err := ingress.Tell(ctx, r.host.Open, b, f)
-				if err == nil {
-					return
-				}
-				r.cfg.Logger.Info("flood not told", "box", b.Short(), "err", err)
-			}
-		})
-	}
-	all.Wait()
-}

@@ -1,12 +1,12 @@
 package appliance
 
 import (
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"redhen/appliance/ingress"
 	"redhen/provision/p2p/netaddr"
 )
 
@@ -23,7 +23,7 @@ type nameDoor struct {
 // no browser keeps it: a name may end, or go to another circle.
 func (d *nameDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	names := d.names()
-	host := hostOf(r)
+	host := ingress.HostOf(r)
 	if r.TLS != nil {
 		d.encrypted(w, r, host)
 		return
@@ -62,13 +62,4 @@ func (d *nameDoor) encrypted(w http.ResponseWriter, r *http.Request, host string
 	}
 	w.Header().Set("Strict-Transport-Security", "max-age=2592000")
 	d.next.ServeHTTP(w, r)
-}
-
-// hostOf is the name that a request asks for, in lower case, without port and last dot.
-func hostOf(r *http.Request) string {
-	host := r.Host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	return strings.ToLower(strings.TrimSuffix(host, "."))
 }

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/boxkey"
 	"redhen/appliance/stuck"
 	"redhen/appliance/update"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
@@ -23,7 +24,7 @@ import (
 // says why at its doors, on its screen and by its light, and it is tried again; so it is after two processes
 // in a row that crashed soon after their start. Started is told of each of them once its ports are open.
 //
-// Serve ends with update.ErrRestart; with what whoever started it has to mend: a port, an address, ErrInUse;
+// Serve ends with update.ErrRestart; with what whoever started it has to mend: a port, an address, statedir.ErrInUse;
 // and with whatever ends a release on trial, so that the one before comes back. A box that is too old
 // ends with ErrTooOld: when ctx does, and at once where it has no pages.
 func Serve(ctx context.Context, cfg Config, started func(api.Box) error) error {
@@ -117,7 +118,7 @@ func (s *service) tell(a *Appliance) error {
 
 func (s *service) endsWith(err error) bool {
 	_, callers := errors.AsType[callersError](err)
-	if callers || errors.Is(err, ErrInUse) || errors.Is(err, ErrPublicDoor) || errors.Is(err, update.ErrRestart) {
+	if callers || errors.Is(err, statedir.ErrInUse) || errors.Is(err, ErrPublicDoor) || errors.Is(err, update.ErrRestart) {
 		return true
 	}
 	return s.onTrial() || s.cfg.Update == nil && errors.Is(err, ErrTooOld) && s.cfg.HTTP == ""
@@ -143,8 +144,8 @@ func reasonOf(err error, code stuck.Code) stuck.Reason {
 
 // halt has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
 func (s *service) halt(ctx context.Context, why stuck.Reason) error {
-	unlock, err := lock(s.cfg.Dir)
-	if errors.Is(err, ErrInUse) {
+	unlock, err := statedir.Acquire(s.cfg.Dir)
+	if errors.Is(err, statedir.ErrInUse) {
 		return err
 	}
 	if err == nil {
@@ -198,7 +199,7 @@ func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool, so
 	if notice, err := api.ListenNotice(a.cfg.Dir); err == nil {
 		group.Go(func() error { api.ServeNotice(ctx, notice, a.Stuck); return nil })
 	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
-		return ErrInUse
+		return statedir.ErrInUse
 	}
 	if err := a.listen(); err != nil {
 		return err

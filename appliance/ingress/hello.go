@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"time"
 )
@@ -75,3 +76,12 @@ func (d *deaf) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (d *deaf) SetDeadline(time.Time) error      { return nil }
 func (d *deaf) SetReadDeadline(time.Time) error  { return nil }
 func (d *deaf) SetWriteDeadline(time.Time) error { return nil }
+
+// HostOf is the name that a request asks for, in lower case, without port and last dot.
+func HostOf(r *http.Request) string {
+	host := r.Host
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h
+	}
+	return cleanName(host)
+}

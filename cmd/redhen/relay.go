@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance"
+	"redhen/appliance/relay"
 	"redhen/provision/ident"
 )
 
@@ -45,8 +46,8 @@ func (f *relayFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.metrics, "metrics", "", "where Prometheus finds the relay's figures, host:port (default nowhere)")
 }
 
-func (f relayFlags) config(dir string, errs io.Writer) (appliance.RelayConfig, error) {
-	cfg := appliance.RelayConfig{Dir: dir, P2P: f.p2p, Metrics: f.metrics, Logger: slog.New(slog.NewTextHandler(errs, nil))}
+func (f relayFlags) config(dir string, errs io.Writer) (relay.Config, error) {
+	cfg := relay.Config{Dir: dir, P2P: f.p2p, Metrics: f.metrics, Logger: slog.New(slog.NewTextHandler(errs, nil))}
 	if len(f.allow) == 0 {
 		return cfg, &usageError{fmt.Errorf("--allow is needed: whose relay is it?")}
 	}
@@ -95,7 +96,7 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	if err != nil {
 		return err
 	}
-	r, err := appliance.OpenRelay(cfg)
+	r, err := relay.Open(cfg)
 	if err != nil {
 		return openWords(err, runFlags{p2p: f.p2p, http: f.metrics})
 	}
@@ -118,7 +119,7 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 }
 
 // closedWords say why doors for visitors are closed, and what would open them.
-func closedWords(closed []appliance.ClosedDoor) []string {
+func closedWords(closed []relay.ClosedDoor) []string {
 	sentences := []string{}
 	for _, c := range closed {
 		why, do := c.Err.Error(), "To change that, mend this"

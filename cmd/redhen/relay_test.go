@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"redhen/appliance"
+	"redhen/appliance/relay"
 )
 
 // Rule: a relay takes visitors at 443 and 80 by itself; port 80 is nothing without 443.
@@ -34,7 +34,7 @@ func TestARelaySaysWhyADoorIsClosed(t *testing.T) {
 	refused := func(why error) error {
 		return &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", why)}
 	}
-	got := closedWords([]appliance.ClosedDoor{
+	got := closedWords([]relay.ClosedDoor{
 		{At: ":443", Err: refused(syscall.EADDRINUSE)}, {At: ":443", Err: refused(syscall.EACCES)}, {At: ":x", Err: errors.New("unknown port")},
 	})
 	for i, want := range []string{"another program uses it", "redhen install --relay", "unknown port"} {

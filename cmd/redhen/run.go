@@ -25,6 +25,7 @@ import (
 	"redhen/board/panel"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/statedir"
 	"redhen/raftnode/raftlog"
 )
 
@@ -246,7 +247,7 @@ func openWords(err error, f runFlags) error {
 	switch {
 	case errors.Is(err, appliance.ErrTooOld):
 		return api.StuckError(stuck.Reason{Code: stuck.TooOld})
-	case errors.Is(err, appliance.ErrInUse):
+	case errors.Is(err, statedir.ErrInUse):
 		return say("in-use", "A box runs on this state directory already. Nothing was changed. Use that one, or name another directory with --state.")
 	case errors.Is(err, p2p.ErrPortTaken):
 		return say("port-taken", "Another program uses the port %d. Nothing was changed. End it, or choose another port with --p2p.", f.p2p)

@@ -1,4 +1,4 @@
-// Package statedir names every file below a box's state directory.
+// Package statedir names every file below a box's state directory, and locks it for one process.
 //
 // Code takes its names from here, and [Kinds] lists what they add up to. What becomes of a
 // box when a file of some kind is damaged stands in raftnode/DESIGN.md.

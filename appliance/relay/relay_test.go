@@ -1,4 +1,4 @@
-package appliance
+package relay
 
 import (
 	"context"
@@ -13,17 +13,17 @@ import (
 
 // Rule: a relay keeps its name over a restart, runs once on a directory, and tells figures.
 func TestARelayRuns(t *testing.T) {
-	cfg := RelayConfig{
+	cfg := Config{
 		Dir: t.TempDir(), Listen: netip.MustParseAddr("127.0.0.1"), Metrics: "127.0.0.1:0",
 		Circles: []ident.CircleID{ident.CircleID(strings.Repeat("ab", 16))},
 	}
 	var names []ident.BoxID
 	for range 2 {
-		r, err := OpenRelay(cfg)
+		r, err := Open(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := OpenRelay(cfg); err == nil {
+		if _, err := Open(cfg); err == nil {
 			t.Error("two relays on one directory")
 		}
 		name, port := r.Name()
@@ -50,7 +50,7 @@ func TestARelayRuns(t *testing.T) {
 	if names[0] != names[1] {
 		t.Errorf("names %v", names)
 	}
-	if _, err := OpenRelay(RelayConfig{Dir: t.TempDir()}); err == nil {
+	if _, err := Open(Config{Dir: t.TempDir()}); err == nil {
 		t.Error("a relay for nobody")
 	}
 }

@@ -1,4 +1,4 @@
-package appliance
+package relay
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -16,9 +17,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// relayDoor is where visitors of the circles come in at a relay. The relay reads whom
+// entrance is where visitors of the circles come in at a relay. The relay reads whom
 // they ask for, and passes on what it cannot read.
-type relayDoor struct {
+type entrance struct {
 	https, http net.Listener // nil: closed
 	closed      []ClosedDoor
 	door        *ingress.Door
@@ -31,9 +32,9 @@ type ClosedDoor struct {
 }
 
 const (
-	maxLed       = 256 // connections at a time that are led to the encrypted door
-	ledPatience  = 5 * time.Second
-	maxLedHeader = 8 << 10 // bytes
+	maxRedirects      = 256 // connections at a time that are led to the encrypted door
+	redirectTimeout   = 5 * time.Second
+	maxRedirectHeader = 8 << 10 // bytes
 )
 
 // openVisits opens the doors for visitors. A relay whose ports are taken, or that may
@@ -56,7 +57,7 @@ func (r *Relay) openVisits(key ident.Key) (err error) {
 	return err
 }
 
-func (v *relayDoor) listen(at string) net.Listener {
+func (v *entrance) listen(at string) net.Listener {
 	l, err := net.Listen("tcp", at)
 	if err != nil {
 		v.closed = append(v.closed, ClosedDoor{at, err})
@@ -65,7 +66,7 @@ func (v *relayDoor) listen(at string) net.Listener {
 	return l
 }
 
-func (v *relayDoor) close() {
+func (v *entrance) close() {
 	for _, l := range []net.Listener{v.https, v.http} {
 		if l != nil {
 			l.Close()
@@ -80,6 +81,12 @@ func (r *Relay) Visitors() (at string, closed []ClosedDoor) {
 		at = r.visits.https.Addr().String()
 	}
 	return at, r.visits.closed
+}
+
+// Knows reports whether a circle here has asked for the visitors of a name.
+func (r *Relay) Knows(name string) bool {
+	_, _, known := r.host.Serving(name)
+	return known
 }
 
 // route says which boxes serve a name: those of the house that it names, then the others
@@ -99,29 +106,50 @@ func (r *Relay) serveVisits(ctx context.Context, group *errgroup.Group) {
 		return
 	}
 	srv := &http.Server{
-		Handler: r.leadOn(), MaxHeaderBytes: maxLedHeader,
-		ReadHeaderTimeout: ledPatience, ReadTimeout: ledPatience, WriteTimeout: ledPatience,
+		Handler: r.redirect(), MaxHeaderBytes: maxRedirectHeader,
+		ReadHeaderTimeout: redirectTimeout, ReadTimeout: redirectTimeout, WriteTimeout: redirectTimeout,
 	}
 	srv.SetKeepAlivesEnabled(false)
 	group.Go(func() error {
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
-		if err := srv.Serve(netutil.LimitListener(v.http, maxLed)); !errors.Is(err, http.ErrServerClosed) {
+		if err := srv.Serve(netutil.LimitListener(v.http, maxRedirects)); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("lead visitors on: %w", err)
 		}
 		return nil
 	})
 }
 
-// leadOn leads who asks in clear to where it is encrypted; so goes an authority that
+// redirect sends who asks in clear to where it is encrypted; so goes an authority that
 // looks whether a circle holds its name (RFC 8555 §8.3).
-func (r *Relay) leadOn() http.Handler {
+func (r *Relay) redirect() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		host := hostOf(q)
-		if _, _, known := r.host.Serving(host); !known {
+		host := ingress.HostOf(q)
+		if !r.Knows(host) {
 			in := words.For(q)
 			http.Error(w, in.Say("relay.nobody"), http.StatusNotFound)
 			return
 		}
 		http.Redirect(w, q, "https://"+host+q.URL.RequestURI(), http.StatusTemporaryRedirect)
 	})
+}
+
+// tellFlood has the diary of each circle that visitors come to through this relay say
+// that strangers crowd it. One box of a circle is enough.
+func (r *Relay) tellFlood(f ingress.Flood) {
+	r.cfg.Logger.Warn("visitors turned away", "number", f.Refused)
+	ctx, done := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer done()
+	var all sync.WaitGroup
+	for _, boxes := range r.host.Visited() {
+		all.Go(func() {
+			for _, b := range boxes {
+				err := ingress.Tell(ctx, r.host.Open, b, f)
+				if err == nil {
+					return
+				}
+				r.cfg.Logger.Info("flood not told", "box", b.Short(), "err", err)
+			}
+		})
+	}
+	all.Wait()
 }

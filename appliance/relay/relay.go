@@ -1,4 +1,6 @@
-package appliance
+// Package relay is the program for a rented server: it passes on what boxes behind routers send each
+// other, and brings visitors to them. It belongs to no circle, and can read nothing of what it passes on.
+package relay
 
 import (
 	"context"
@@ -8,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -16,10 +19,14 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 )
 
-// RelayConfig says how a rented relay runs. Dir and Circles are needed.
-type RelayConfig struct {
+// headerTimeout is how long a request for metrics may take to arrive.
+const headerTimeout = 15 * time.Second
+
+// Config says how a rented relay runs. Dir and Circles are needed.
+type Config struct {
 	Dir     string           // where its key is kept
 	P2P     int              // TCP and UDP port; 0 = any free one
 	Listen  netip.Addr       // the one address to listen on; zero = all of the machine
@@ -33,22 +40,22 @@ type RelayConfig struct {
 
 // Relay passes on what the boxes of some circles send each other, and belongs to none.
 type Relay struct {
-	cfg     RelayConfig
+	cfg     Config
 	host    *p2p.Host
 	metrics net.Listener
-	visits  relayDoor
+	visits  entrance
 	unlock  func()
 }
 
-// OpenRelay opens the ports of a relay.
-func OpenRelay(cfg RelayConfig) (*Relay, error) {
+// Open opens the ports of a relay.
+func Open(cfg Config) (*Relay, error) {
 	if cfg.Dir == "" || len(cfg.Circles) == 0 {
 		return nil, errors.New("a relay needs a state directory and a circle")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	unlock, err := lock(cfg.Dir)
+	unlock, err := statedir.Acquire(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +95,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.host.Run(ctx) })
 	if r.metrics != nil {
-		srv := &http.Server{Handler: r.figures(), ReadHeaderTimeout: headerPatience}
+		srv := &http.Server{Handler: r.metricsHandler(), ReadHeaderTimeout: headerTimeout}
 		stop := context.AfterFunc(ctx, func() { srv.Close() })
 		defer stop()
 		group.Go(func() error {
@@ -113,10 +120,10 @@ func (r *Relay) close() {
 	r.unlock()
 }
 
-// figures serves what a relay's operator may know: how many boxes of which circle.
-func (r *Relay) figures() http.Handler {
+// metricsHandler serves what a relay's operator may know: how many boxes of which circle.
+func (r *Relay) metricsHandler() http.Handler {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(tenantFigures{r.host}, collectors.NewGoCollector(),
+	reg.MustRegister(tenantMetrics{r.host}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if door := r.visits.door; door != nil {
 		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -126,13 +133,13 @@ func (r *Relay) figures() http.Handler {
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
-type tenantFigures struct{ host *p2p.Host }
+type tenantMetrics struct{ host *p2p.Host }
 
 // Describe sends nothing: the circles are not known beforehand.
-func (tenantFigures) Describe(chan<- *prometheus.Desc) {}
+func (tenantMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect tells of each circle that has shown itself.
-func (t tenantFigures) Collect(ch chan<- prometheus.Metric) {
+func (t tenantMetrics) Collect(ch chan<- prometheus.Metric) {
 	tell := func(name, help string, v float64, circle ident.CircleID) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc("redhen_relay_"+name, help, []string{"circle"}, nil),
 			prometheus.GaugeValue, v, string(circle))

@@ -1,4 +1,4 @@
-package appliance
+package relay
 
 import (
 	"os"
@@ -42,21 +42,4 @@ func TestABrokenKeyIsNotReplaced(t *testing.T) {
 	if b, _ := os.ReadFile(path); string(b) != "garbage" {
 		t.Errorf("the file now holds %q", b)
 	}
-}
-
-func TestOneProcessPerStateDirectory(t *testing.T) {
-	dir := t.TempDir()
-	unlock, err := lock(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := lock(dir); err != ErrInUse {
-		t.Errorf("second lock: got %v, want ErrInUse", err)
-	}
-	unlock()
-	unlock, err = lock(dir)
-	if err != nil {
-		t.Fatalf("after unlock: %v", err)
-	}
-	unlock()
 }

@@ -1,12 +1,10 @@
-package appliance
+package relay
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"syscall"
 
 	"redhen/appliance/boxkey"
 	"redhen/provision/ident"
@@ -40,23 +38,4 @@ func makeKey(path string) (ident.Key, error) {
 		return ident.Key{}, fmt.Errorf("make box key: %w", err)
 	}
 	return key, nil
-}
-
-// ErrInUse says that another process runs on the state directory.
-var ErrInUse = errors.New("another redhen runs on this state directory")
-
-// lock makes the state directory this process's own until unlock.
-func lock(dir string) (unlock func(), err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("state directory: %w", err)
-	}
-	f, err := os.OpenFile(filepath.Join(dir, statedir.Lock), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("state directory: %w", err)
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		return nil, ErrInUse
-	}
-	return func() { f.Close() }, nil
 }

@@ -1,4 +1,4 @@
-package appliance
+package relay
 
 import (
 	"bytes"
@@ -13,15 +13,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"redhen/appliance/domain"
 	"redhen/appliance/ingress"
-	"redhen/appliance/status"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
@@ -111,9 +108,9 @@ func runUntilEnd(t *testing.T, run func(context.Context) error) {
 func TestVisitorsComeThroughARelay(t *testing.T) {
 	story := strings.Repeat("the hens sleep. ", 20_000)
 	h := newHut(t, story)
-	r, err := OpenRelay(RelayConfig{
+	r, err := Open(Config{
 		Dir: t.TempDir(), Listen: netip.MustParseAddr("127.0.0.1"), Circles: []ident.CircleID{h.circle},
-		HTTPS: "127.0.0.1:0", HTTP: "127.0.0.1:0",
+		HTTPS: "127.0.0.1:0", HTTP: "127.0.0.1:0", Metrics: "127.0.0.1:0",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -168,6 +165,7 @@ func TestVisitorsComeThroughARelay(t *testing.T) {
 			t.Errorf("%s is led to %q, %s", host, got, resp.Status)
 		}
 	}
+	wantMetrics(t, r, h.circle)
 	box.BringVisitors(func() []string { return nil })
 	awaits(t, "the relay forgets the name", func() bool { _, _, known := r.host.Serving("hens.test"); return !known })
 	if page, err := visit("hens.test"); err == nil {
@@ -182,13 +180,13 @@ func TestARelayGoesOnWithoutVisitors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	for want, cfg := range map[int]RelayConfig{
+	for want, cfg := range map[int]Config{
 		1: {HTTPS: taken.Addr().String(), HTTP: "127.0.0.1:0"},
 		2: {HTTPS: "127.0.0.1:0", HTTP: taken.Addr().String()},
 	} {
 		cfg.Dir, cfg.Listen = t.TempDir(), netip.MustParseAddr("127.0.0.1")
 		cfg.Circles = []ident.CircleID{ident.CircleID(strings.Repeat("ab", 16))}
-		r, err := OpenRelay(cfg)
+		r, err := Open(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,50 +204,20 @@ func TestARelayGoesOnWithoutVisitors(t *testing.T) {
 	}
 }
 
-// crowd has strangers who say nothing sensible come to a door, more than are told of.
-func crowd(t *testing.T, at string) {
+// awaits waits for something on real sockets.
+func awaits(t *testing.T, what string, wanted func() bool) {
 	t.Helper()
-	for range 300 { // 200 that are turned away within a minute are a crowd
-		c, err := net.Dial("tcp", at)
-		if err != nil {
-			continue // turned away at once
+	const patience = time.Minute
+	for end := time.Now().Add(patience); !wanted(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("not within %v: %s", patience, what)
 		}
-		io.WriteString(c, "GET / HTTP/1.1\r\n\r\n")
-		io.Copy(io.Discard, c)
-		c.Close()
 	}
 }
 
-// Rule: when strangers crowd the door of a relay, the diary of the circle says so, once,
-// and the operator's figures do.
-func TestACrowdAtARelayIsInTheDiary(t *testing.T) {
-	b := runBox(t, t.TempDir())
-	b.found(t)
-	if err := b.SetName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ByHand, Authority: "https://127.0.0.1:1/dir"}); err != nil {
-		t.Fatal(err)
-	}
-	r, err := OpenRelay(RelayConfig{
-		Dir: t.TempDir(), Listen: netip.MustParseAddr("127.0.0.1"), Circles: []ident.CircleID{b.Circle().Roster().Circle()},
-		HTTPS: "127.0.0.1:0", Metrics: "127.0.0.1:0",
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	runUntilEnd(t, r.Run)
-	name, port := r.Name()
-	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port))
-	b.host.UseRelays([]addrbook.Rented{{Box: name, At: at}}, b.circle.Chain)
-	awaits(t, "the relay knows the name", func() bool { _, boxes, _ := r.host.Serving("hens.test"); return len(boxes) == 1 })
-	door, _ := r.Visitors()
-	crowd(t, door)
-	want := fmt.Sprintf("Strangers crowded the rented relay at %s: 200 or more were turned away.", at)
-	b.says(t, want)
-	r.tellFlood(ingress.Flood{Refused: 500}) // as a relay would that began again
-	lines, err := b.watch.Diary(nil, 10)
-	said := slices.DeleteFunc(lines, func(l status.Line) bool { return !strings.Contains(l.What, "rented relay") })
-	if err != nil || len(said) != 1 {
-		t.Errorf("the diary says so %d times: %+v, %v", len(said), said, err)
-	}
+// wantMetrics expects what the operator reads while one box is connected, and somebody was turned away.
+func wantMetrics(t *testing.T, r *Relay, id ident.CircleID) {
+	t.Helper()
 	resp, err := http.Get("http://" + r.metrics.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -259,8 +227,8 @@ func TestACrowdAtARelayIsInTheDiary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	circle := fmt.Sprintf("{circle=%q}", b.Circle().Roster().Circle())
-	refused := fmt.Sprintf("redhen_relay_visitors_refused %d\n", max(200, r.visits.door.Refused()))
+	circle := fmt.Sprintf("{circle=%q}", id)
+	refused := fmt.Sprintf("redhen_relay_visitors_refused %d\n", max(1, r.visits.door.Refused()))
 	for _, want := range []string{refused, "redhen_relay_boxes" + circle + " 1", "redhen_relay_boxes_here" + circle + " 1", "redhen_relay_bytes_today" + circle} {
 		if !strings.Contains(string(figures), "\n"+want) {
 			t.Errorf("no figure %s in\n%s", want, figures)
