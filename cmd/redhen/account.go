@@ -22,7 +22,8 @@ func (a *app) accountCommand() *cobra.Command {
 func (a *app) accountAddCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use: "add LOGIN", Short: "Add a person (password on the input)", Args: cobra.ExactArgs(1),
+		Use: "add LOGIN", Short: "Add a person", Args: cobra.ExactArgs(1),
+		Annotations: reads("the password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n := api.NewAccount{Login: account.CleanName(args[0]), FullName: name}
 			var err error
@@ -67,7 +68,8 @@ func (a *app) accountListCommand() *cobra.Command {
 func (a *app) accountPasswordCommand() *cobra.Command {
 	var reset bool
 	cmd := &cobra.Command{
-		Use: "password LOGIN", Short: "Change a password (the old and the new one on the input, a line each)", Args: cobra.ExactArgs(1),
+		Use: "password LOGIN", Short: "Change a password", Args: cobra.ExactArgs(1),
+		Annotations: reads("the old and the new password, a line each"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var p api.NewPassword
 			if !reset {

@@ -46,9 +46,13 @@ func (a *app) rootCommand() *cobra.Command {
 	}
 	root.SetHelpCommandGroupID("try")
 	root.SetCompletionCommandGroupID("machine")
+	root.SetUsageTemplate("{{with .Annotations.reads}}Reads from the input: {{.}}.\n\n{{end}}" + root.UsageTemplate())
 	a.noteRun(root)
 	return root
 }
+
+// reads has the help of a command say which secret it takes from the input.
+func reads(what string) map[string]string { return map[string]string{"reads": what} }
 
 // group is commands that people look for together.
 type group struct {
@@ -59,7 +63,7 @@ type group struct {
 // groups are all commands, in the order in which a circle needs them.
 func (a *app) groups() []group {
 	return []group{
-		{"start", "To start:", []*cobra.Command{a.runCommand(), a.foundCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
+		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.housesCommand(), a.diaryCommand(), a.renameCommand(), a.nameCommand(), a.relayCommand()}},
 		{"files", "Files:", []*cobra.Command{a.exportCommand(), a.scrubCommand(), a.unsentCommand()}},
 		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.goneCommand(), a.replaceCommand(), a.takeoverCommand(), a.anewCommand(), a.drillCommand()}},

@@ -75,7 +75,7 @@ func (f findings) tell(w io.Writer) {
 	}
 	fmt.Fprintln(w, callable(f.Box))
 	if !f.Box.Claimed {
-		fmt.Fprintln(w, "It is in no circle. Begin one with redhen found, or join one with redhen join.")
+		fmt.Fprintln(w, "It is in no circle. Begin one with redhen create, or join one with redhen join.")
 	}
 	for _, h := range f.Houses {
 		fmt.Fprintf(w, "\n%s\n", reach(h))

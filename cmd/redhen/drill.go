@@ -17,7 +17,8 @@ func (a *app) drillCommand() *cobra.Command {
 	var o api.DrillOrder
 	var last, refuse, allow bool
 	cmd := &cobra.Command{
-		Use: "drill HOUSE", Short: "Have a house play dead for a minute, and see that people carry on (a keeper's password on the input)",
+		Use: "drill HOUSE", Short: "Have a house play dead for a minute, and see that people carry on",
+		Annotations: reads("a keeper's password"),
 		Long: "Have the boxes of a house play dead for a minute. The boxes of the other houses then show that people log in, read and write.\n" +
 			"The house comes back by itself, whatever becomes of this box. Any keeper may begin a drill; a keeper may refuse them for his own box.",
 		Args: cobra.MaximumNArgs(1),

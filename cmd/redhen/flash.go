@@ -32,8 +32,9 @@ type flashFlags struct {
 func (a *app) flashCommand() *cobra.Command {
 	var f flashFlags
 	cmd := &cobra.Command{
-		Use: "flash TARGET", Short: "Write the card of a box, with its settings (a Wi-Fi's password on the input)", Args: cobra.ExactArgs(1),
-		Long: "Write the card of a box: TARGET is the card's device, or a file. Everything on it is lost.\nWhat is written is read back. Without settings the box waits to be claimed on its page.\nWith a ticket it joins by itself where it is plugged in; whoever gets it needs the gift card, a page that is made as well.",
+		Use: "flash TARGET", Short: "Write the card of a box, with its settings", Args: cobra.ExactArgs(1),
+		Annotations: reads("a Wi-Fi's password"),
+		Long:        "Write the card of a box: TARGET is the card's device, or a file. Everything on it is lost.\nWhat is written is read back. Without settings the box waits to be claimed on its page.\nWith a ticket it joins by itself where it is plugged in; whoever gets it needs the gift card, a page that is made as well.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := need(cmd, "image"); err != nil {
 				return err

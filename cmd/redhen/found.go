@@ -9,10 +9,11 @@ import (
 	"redhen/appliance/api"
 )
 
-func (a *app) foundCommand() *cobra.Command {
+func (a *app) createCommand() *cobra.Command {
 	var f api.Found
 	cmd := &cobra.Command{
-		Use: "found", Short: "Begin a circle on a fresh box (password on the input)", Args: cobra.NoArgs,
+		Use: "create", Aliases: []string{"found"}, Short: "Begin a circle on a fresh box (also called found)", Args: cobra.NoArgs,
+		Annotations: reads("the password"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := need(cmd, "circle", "house", "box", "keeper"); err != nil {
 				return err

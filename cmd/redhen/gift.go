@@ -26,8 +26,9 @@ type giftFlags struct {
 func (a *app) giftCommand() *cobra.Command {
 	var f giftFlags
 	cmd := &cobra.Command{
-		Use: "gift", Short: "Make the settings of a box for a friend, who only plugs it in (a Wi-Fi's password on the input)", Args: cobra.NoArgs,
-		Long: "Make the settings of a box for a friend. Put the file onto the first partition of the box's card as redhen.toml.\nThe box then joins by itself when it is plugged in, within 30 days. The file holds a secret; the box wipes it.\nOr, at a box that runs from a card: name a card in its reader with --onto, and it is written from the box's own system.",
+		Use: "gift", Short: "Make the settings of a box for a friend, who only plugs it in", Args: cobra.NoArgs,
+		Annotations: reads("a Wi-Fi's password"),
+		Long:        "Make the settings of a box for a friend. Put the file onto the first partition of the box's card as redhen.toml.\nThe box then joins by itself when it is plugged in, within 30 days. The file holds a secret; the box wipes it.\nOr, at a box that runs from a card: name a card in its reader with --onto, and it is written from the box's own system.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			wanted := []string{"house", "box", "keeper", "out"}
 			if f.order.Onto != "" {

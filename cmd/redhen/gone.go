@@ -16,8 +16,9 @@ import (
 func (a *app) goneCommand() *cobra.Command {
 	var g api.Gone
 	cmd := &cobra.Command{
-		Use: "gone BOX", Short: "Say that a box is lost for good (a keeper's password on the input)", Args: cobra.ExactArgs(1),
-		Long: "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.",
+		Use: "gone BOX", Short: "Say that a box is lost for good", Args: cobra.ExactArgs(1),
+		Annotations: reads("a keeper's password"),
+		Long:        "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := need(cmd, "keeper"); err != nil {
 				return err
@@ -39,7 +40,8 @@ func goneFlags(cmd *cobra.Command, g *api.Gone) {
 func (a *app) replaceCommand() *cobra.Command {
 	var g api.Gone
 	cmd := &cobra.Command{
-		Use: "replace OLD NEW", Short: "Say that a box is lost, and which box takes its place (a keeper's password on the input)", Args: cobra.ExactArgs(2),
+		Use: "replace OLD NEW", Short: "Say that a box is lost, and which box takes its place", Args: cobra.ExactArgs(2),
+		Annotations: reads("a keeper's password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := need(cmd, "keeper"); err != nil {
 				return err

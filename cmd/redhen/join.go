@@ -15,7 +15,8 @@ import (
 func (a *app) joinCommand() *cobra.Command {
 	var j api.Join
 	cmd := &cobra.Command{
-		Use: "join TICKET", Short: "Bring a fresh box into a friend's circle (password on the input)", Args: cobra.MinimumNArgs(1),
+		Use: "join TICKET", Short: "Bring a fresh box into a friend's circle", Args: cobra.MinimumNArgs(1),
+		Annotations: reads("the password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := need(cmd, "house", "box", "keeper"); err != nil {
 				return err

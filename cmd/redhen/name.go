@@ -61,7 +61,8 @@ type nameFlags struct {
 func (a *app) nameSetCommand() *cobra.Command {
 	var f nameFlags
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Give the circle a name (a token or key on the input)", Args: cobra.ExactArgs(1),
+		Use: "set NAME", Short: "Give the circle a name", Args: cobra.ExactArgs(1),
+		Annotations: reads("a token or key"),
 		Long: "Give the circle a name by which it is opened from everywhere, such as hens.dedyn.io.\n" +
 			"A free one is easiest had by the page “A name in the world”, which asks at desec.io for you. With a token of an account there\n" +
 			"that may create domains:\n    redhen name set hens.dedyn.io\n" +

@@ -221,7 +221,7 @@ func (a *app) tellStart(w io.Writer, b api.Box) {
 		return
 	}
 	fmt.Fprintf(w, "This box is in no circle yet. On this network, claim it on its page within 15 minutes; later, or from elsewhere, with the code %s.\n", b.ClaimCode)
-	fmt.Fprintf(w, "Or here, with redhen found or redhen join, and --state %s\n", a.state)
+	fmt.Fprintf(w, "Or here, with redhen create or redhen join, and --state %s\n", a.state)
 }
 
 // pageLink is a link to the pages that works on this machine.

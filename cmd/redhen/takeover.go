@@ -15,7 +15,8 @@ func (a *app) takeoverCommand() *cobra.Command {
 	var k api.Takeover
 	keep := ""
 	cmd := &cobra.Command{
-		Use: "takeover HOUSE...", Short: "Go on without houses that are lost for good, when too few are left to decide (a keeper's password on the input)",
+		Use: "takeover HOUSE...", Short: "Go on without houses that are lost for good, when too few are left to decide",
+		Annotations: reads("a keeper's password"),
 		Long: "Go on without houses that are lost for good, when so many are lost that the circle can decide nothing.\n" +
 			"Everything that is kept here stays. What was written in a lost house alone, after it was last heard, is gone unless its box returns.\n" +
 			"If a lost house only was without power or internet, wait instead: nothing has to be decided, and this box keeps what is written meanwhile.\n" +
