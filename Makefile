@@ -138,8 +138,12 @@ levels: ## the first release, this one and the next in one circle: every way to 
 million: ## a state of the first release with 1,000,000 files opens and switches; prints how long that takes
 	$(GO) test -count=1 -timeout 20m -v -run '^TestALargeStateSwitches$$' ./cmd/redhen/levels/ -files 1000000 | grep -vE '^=== '
 
-bench: ## figures, one per line: name value unit
+bench: ## figures, one per line: name value unit; with BEFORE=COMMIT both versions by turns, and what is slower fails; PKGS=./x/... narrows it
+ifdef BEFORE
+	@GO=$(GO) .ci/bench $(OUT)/bench "$(BEFORE)" $(PKGS)
+else
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'
+endif
 
 fuzz: ## every decoder for a few seconds
 	@.ci/fuzz
