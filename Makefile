@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients phone name day damage nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -126,6 +126,9 @@ damage: ## the table of damage in raftnode/DESIGN.md: every cell in simulated ti
 	GOGC=400 TMPDIR=$(SIMTMP) $(GO) test -count=1 -timeout 30m -run '^TestTheTableOfDamage$$' ./appliance/appliancetest/ -cells all
 	$(GO) test -count=1 -timeout 30m -run '^TestTheTableOfDamage$$' ./cmd/redhen/clients/ -rows
 
+clocks: ## real boxes in 1970, months behind and years ahead join, invite and restart
+	$(GO) test -count=1 -timeout 30m -run '^TestWrongClocks$$' ./cmd/redhen/clients/ -clocks
+
 nat: ## real boxes in network namespaces behind the kernel's NAT; needs root
 	$(GO) test -count=1 -v -timeout 30m ./cmd/redhen/nat/ | grep -vE '^=== '
 
@@ -168,7 +171,7 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm damage million e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+night: test-vm damage clocks million e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most
