@@ -1,0 +1,49 @@
+package raftnode_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"redhen/raftnode/raftnodetest"
+)
+
+// BenchmarkCircle goes the whole way through three houses, on a network without delay: what is left is the processor's share.
+func BenchmarkCircle(b *testing.B) {
+	ctx, c := b.Context(), raftnodetest.New(b, raftnodetest.Config{})
+	check := func(b *testing.B, err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		box, err := c.Add(ctx, name, name+" house")
+		check(b, err)
+		defer box.Stop()
+	}
+	check(b, c.Rise(ctx, 2))
+	a := c.Box("a")
+	space, err := a.NewSpace(ctx, "files")
+	check(b, err)
+	for all := false; !all; time.Sleep(50 * time.Millisecond) {
+		all, _ = c.Voters(ctx, space, "a", "b", "c") // none leads at first
+	}
+	files := 0
+	put := func(large bool) error {
+		files++
+		_, _, err := a.Put(ctx, space, fmt.Sprint(files), []byte(textOf(files, large)))
+		return err
+	}
+	check(b, put(false))
+	measure := func(name string, do func() error) {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				check(b, do())
+			}
+		})
+	}
+	measure("stat", func() error { _, err := a.Stat(ctx, space, "1"); return err })
+	measure("barrier", func() error { return a.Node.Space(space).Barrier(ctx) })
+	measure("write", func() error { return put(false) })
+	measure("write-chunk", func() error { return put(true) })
+}
