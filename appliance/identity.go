@@ -28,6 +28,7 @@ func (a *Appliance) openIdentity() (err error) {
 		a.remains = raftnode.OfCircle
 	}
 	a.keys = boxkey.Read(a.cfg.Dir)
+	// mutant: make a new key beside old data
 	if a.remains == raftnode.OfNothing || a.remains == raftnode.OfFounding {
 		err = a.freshKey()
 	} else {

@@ -79,6 +79,7 @@ func (a *Appliance) gate(open http.Handler, shut func(stuck.Reason) http.Handler
 			a.awaitRecords(ctx)
 			end()
 		}
+		// mutant: leave the doors of a stuck box open
 		if why := a.Stuck(); !why.IsZero() {
 			shut(why).ServeHTTP(w, r)
 			return
@@ -97,6 +98,7 @@ func (a *Appliance) publicGate(open http.Handler) http.Handler {
 	pages := sync.OnceValues(a.stuckPages) // most boxes never need them
 	return a.gate(open, func(why stuck.Reason) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			// mutant: take writes without a key
 			switch shut, err := pages(); {
 			case a.node != nil && r.URL.Path == "/healthz":
 				a.signOfLife(w, r)

@@ -30,8 +30,8 @@ func (n *Node) pushAhead(shard ident.ShardID) *ahead {
 	ctx, end := context.WithCancel(n.life)
 	a := &ahead{n: n, end: end}
 	m := n.Space(shard).membership()
-	for id, box := range m.boxes {
-		if box == n.cfg.Box || !m.votes(id) {
+	for id, box := range m.Boxes {
+		if box == n.cfg.Box || !m.Votes(id) {
 			continue
 		}
 		q := &aheadQueue{box: box, wake: make(chan struct{}, 1)}

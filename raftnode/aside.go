@@ -10,6 +10,7 @@ import (
 	"redhen/provision/onefile"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 )
 
 // A space may go on in a new era while a replica of the old one goes on, too: it voted alone, and was only cut
@@ -19,7 +20,7 @@ import (
 // isBefore reports whether the state here is of an earlier era. A replica that waits for its first state is of none.
 func (r *replica) isBefore(era uint64) bool {
 	m := r.members.Load()
-	return len(m.boxes) > 0 && m.era < era
+	return len(m.Boxes) > 0 && m.Era < era
 }
 
 // leaveEra puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
@@ -70,8 +71,8 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 	if err == nil {
 		err = n.withTheirs(rep.shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
-				m, err := readMembers(r)
-				if err == nil && m.era <= rep.members.Load().era {
+				m, err := member.Read(r)
+				if err == nil && m.Era <= rep.members.Load().Era {
 					err = errors.New("it has not heard of the new era")
 				}
 				return err

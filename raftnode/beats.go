@@ -85,7 +85,7 @@ func (n *Node) seekLeaders() {
 		if g.asleep || g.lead != 0 || g.rep.failure() != nil || g.rep.leadless() < beatMissing {
 			continue
 		}
-		for _, box := range g.mem.boxes {
+		for _, box := range g.mem.Boxes {
 			if box != n.cfg.Box && n.beats.alive(box) {
 				n.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
 			}
@@ -138,7 +138,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 func (n *Node) digest(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
 	for shard, g := range n.groups {
-		if g.asleep && g.rep.failure() == nil && g.leaderBox() == leader && g.mem.replicaOf(other) != 0 {
+		if g.asleep && g.rep.failure() == nil && g.leaderBox() == leader && g.mem.ReplicaOf(other) != 0 {
 			shards = append(shards, shard)
 		}
 	}
@@ -158,7 +158,7 @@ func (n *Node) digest(leader, other ident.BoxID) uint64 {
 // quorum is gone.
 func (n *Node) wakeShared(box ident.BoxID, silent bool) {
 	for _, g := range n.groups {
-		if g.leaderBox() == box || g.mem.replicaOf(box) != 0 && (!silent || g.leads()) {
+		if g.leaderBox() == box || g.mem.ReplicaOf(box) != 0 && (!silent || g.leads()) {
 			g.touch()
 		}
 	}

@@ -36,12 +36,13 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 	}
 	had, behind := g.rep.missed()
 	asks := m.GetType() == pb.MsgPreVote || m.GetType() == pb.MsgVote
+	// mutant: vote below the count
 	return !behind || asks && Position{m.GetLogTerm(), m.GetIndex()}.Reaches(had) || !asks && m.GetReject()
 }
 
 // leadsUnasked reports whether the group, which needed no vote, has yet to hear from a box whether its card is old.
 func (g *group) leadsUnasked(to ident.BoxID) bool {
-	return g.mem.alone(g.id) && g.n.tallies.awaits(to)
+	return g.mem.Alone(g.id) && g.n.tallies.awaits(to)
 }
 
 // heedCounts is told that a box has said what it remembers of this one, or will not; on the loop.
@@ -58,7 +59,7 @@ func (n *Node) heedCounts(from ident.BoxID) {
 // heedCount has the only voter give way to a box that remembers more of it. It has gone on
 // at once, and may be the only one by its old card alone.
 func (g *group) heedCount(from ident.BoxID) {
-	if f, ok := g.n.tallies.forgotten(g.shard, g.id); ok && f.By == from && g.mem.alone(g.id) {
+	if f, ok := g.n.tallies.forgotten(g.shard, g.id); ok && f.By == from && g.mem.Alone(g.id) {
 		g.part(from, f.Had.Term, f.Had.Index)
 	}
 }
@@ -66,7 +67,7 @@ func (g *group) heedCount(from ident.BoxID) {
 // hearOtherNumber is told of a message for another replica. Where that was this box's before its card was put back,
 // a space hears of it from the circle; the circle's own shard has lost the log of that number.
 func (g *group) hearOtherNumber(id ident.ReplicaID) {
-	if g.shard != ident.CircleShard || id < g.id || g.rep.leadless() < 2*apartAfter && !g.mem.alone(g.id) {
+	if g.shard != ident.CircleShard || id < g.id || g.rep.leadless() < 2*apartAfter && !g.mem.Alone(g.id) {
 		return
 	}
 	if _, was := g.n.tallies.forgotten(g.shard, id); was {
@@ -95,7 +96,7 @@ func (n *Node) watchBehind(ctx context.Context) {
 func (n *Node) whoReaches(ctx context.Context, rep *replica, had Position) (mayLead, kept bool) {
 	holders, m := n.keepersOf(rep.shard), rep.members.Load()
 	for _, box := range n.others() {
-		if m.replicaOf(box) == 0 && !slices.Contains(holders, box) {
+		if m.ReplicaOf(box) == 0 && !slices.Contains(holders, box) {
 			continue
 		}
 		r, err := n.askLog(ctx, box, rep.shard)

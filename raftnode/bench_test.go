@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/vfs"
 )
 
@@ -37,7 +38,7 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 	node.life, node.end = context.WithCancel(context.Background())
 	tb.Cleanup(node.end)
 	rep := &replica{n: node, shard: 5, id: 1, change: make(chan struct{})}
-	rep.members.Store(&members{conf: &pb.ConfState{Voters: []uint64{1}}, boxes: map[ident.ReplicaID]ident.BoxID{1: key.BoxID()}})
+	rep.members.Store(&member.Set{Conf: &pb.ConfState{Voters: []uint64{1}}, Boxes: map[ident.ReplicaID]ident.BoxID{1: key.BoxID()}})
 	if rep.state, err = kv.Open(dir + "/shards/5.db"); err != nil {
 		tb.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 )
 
@@ -230,8 +231,8 @@ func (n *Node) bringRecords(ctx context.Context, b *branch) (bool, error) {
 	err := b.state.View(func(r kv.Reader) error {
 		return n.Directory(func(theirs directory.View) error {
 			mine := n.machine.View(r)
-			m, err := readMembers(r)
-			cs = directory.Branch(mine, theirs, n.cfg.Box, m.alone(b.id))
+			m, err := member.Read(r)
+			cs = directory.Branch(mine, theirs, n.cfg.Box, m.Alone(b.id))
 			return errors.Join(err, mine.Err())
 		})
 	})

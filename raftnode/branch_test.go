@@ -130,8 +130,7 @@ func TestABranchKeepsItsChunks(t *testing.T) {
 		if err := c.GiveWay(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
-		a.Node.Forget("journals")
-		after, err := a.Node.NeededNow(ctx)
+		after, err := a.Node.NeededButByJournals(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"redhen/provision/statedir"
@@ -22,8 +21,7 @@ type care struct {
 	garbage *garbage.Collector
 	lost    chan lostCall
 	uploads uploads
-	counted chan struct{}          // closed when every chunk was looked at
-	forgets atomic.Pointer[string] // a mistake that a test plants: the kind of root that is left out
+	counted chan struct{} // closed when every chunk was looked at
 }
 
 // CareStatus is what the care of this box came to.
@@ -89,6 +87,7 @@ func (n *Node) usage(ctx context.Context) (chunks int, bytes int64) {
 // what it had confirmed, and until somebody reads it such a chunk counts as a copy.
 func (n *Node) readNewest(ctx context.Context) error {
 	bad := 0
+	// mutant: trust what a disk confirmed
 	for _, h := range n.cfg.Chunks.Newest(newestFor) {
 		if _, err := n.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // others mend it

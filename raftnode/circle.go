@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/roster"
@@ -19,6 +17,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/raftlog"
 )
@@ -83,10 +82,7 @@ func (n *Node) News() <-chan struct{} {
 // Found begins a circle of this one box with the founding command, whose ID, By
 // and Time are set here. It fails when the box is in a circle already.
 func (n *Node) Found(ctx context.Context, found directory.Found) error {
-	first := members{
-		conf:  &pb.ConfState{Voters: []uint64{1}},
-		boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box},
-	}
+	first := member.Only(founder, n.cfg.Box, 0)
 	if err := n.begin(ctx, ident.CircleShard, founder, &first); err != nil && !n.isFounding() {
 		return err
 	}
@@ -119,7 +115,7 @@ func (n *Node) dropUnborn(shard ident.ShardID, id ident.ReplicaID) {
 
 // begin creates a replica here; with a first membership when it is one of those
 // that begin the shard.
-func (n *Node) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *members) error {
+func (n *Node) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *member.Set) error {
 	done := make(chan error, 1)
 	n.mail.put(func() { done <- n.create(shard, id, first) })
 	select {
@@ -131,7 +127,7 @@ func (n *Node) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaI
 }
 
 // create makes and starts a replica; on the loop.
-func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *members) error {
+func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *member.Set) error {
 	if n.replica(shard) != nil {
 		return fmt.Errorf("shard %s: this box holds a replica already", shard)
 	}
@@ -388,7 +384,7 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 	if rep := n.replica(shard); g == nil && rep != nil {
 		return // being healed
 	}
-	if g != nil && mine != nil && mine.ID == p.Begins && g.id != mine.ID && p.Era > g.mem.era {
+	if g != nil && mine != nil && mine.ID == p.Begins && g.id != mine.ID && p.Era > g.mem.Era {
 		if shard != ident.CircleShard { // that one began its era before the directory could say so
 			n.beginEra(g, eraNote{Old: g.id, New: mine.ID, Era: p.Era}, func(error) {})
 		}
@@ -410,7 +406,7 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 		}
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
-		err := n.create(shard, mine.ID, firstMembers(first, mine.ID))
+		err := n.create(shard, mine.ID, member.First(first, mine.ID))
 		if err != nil || n.unbegun[shard] {
 			n.trouble(shard, err)
 		}
@@ -418,24 +414,6 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 			delete(n.unbegun, shard)
 		}
 	}
-}
-
-// firstMembers is the membership that a shard begins with, nil when the replica
-// is not one of those that begin it.
-func firstMembers(first []placement.Replica, id ident.ReplicaID) *members {
-	m := noMembers()
-	for _, r := range first {
-		m.boxes[r.ID] = r.Box
-		if r.Role == placement.Voter {
-			m.conf.Voters = append(m.conf.Voters, uint64(r.ID))
-		} else {
-			m.conf.Learners = append(m.conf.Learners, uint64(r.ID))
-		}
-	}
-	if _, ok := m.boxes[id]; !ok {
-		return nil
-	}
-	return &m
 }
 
 // plan has the leader of the circle shard decide where replicas should be.

@@ -20,6 +20,7 @@ import (
 // agrees reports whether raft may hear a message, which is held against what is here.
 func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {
 	st := g.rn.BasicStatus()
+	// mutant: believe whoever has committed more
 	if m.GetTerm() < st.GetTerm() || g.intake == installing {
 		return true // raft does not believe it; a snapshot was compared
 	}
@@ -130,6 +131,7 @@ var errParted = errors.New("the states have parted")
 
 // followedBy returns errParted unless the state in a file has all that this one has.
 func (r *replica) followedBy(path string) error {
+	// mutant: take a snapshot unseen
 	if appliedIndex(r.state) <= 1 {
 		return nil
 	}
@@ -171,6 +173,7 @@ func (g *group) hearSum(id ident.ReplicaID, told stateSum) {
 
 // compared reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
 func (g *group) compared(id ident.ReplicaID) bool {
+	// mutant: complete without comparing
 	return id == g.id || g.like[id].same || !g.n.tallies.running()
 }
 
@@ -187,8 +190,8 @@ func (g *group) verdict(id ident.ReplicaID) stateSum {
 	if l.same || l.told.Index == 0 {
 		return stateSum{}
 	}
-	alike := slices.DeleteFunc(g.mem.voters(), func(o ident.ReplicaID) bool { return g.like[o] != l })
-	if g.mem.heldByMajority(alike) && g.passOn(alike) {
+	alike := slices.DeleteFunc(g.mem.Voters(), func(o ident.ReplicaID) bool { return g.like[o] != l })
+	if g.mem.Majority(alike) && g.passOn(alike) {
 		return stateSum{}
 	}
 	return g.sumAt(l.told.Index)

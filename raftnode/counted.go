@@ -49,7 +49,7 @@ func (n *Node) hearCounts(from ident.BoxID, f frame) {
 // is applied here includes all that it has applied, and does not count it. Since
 // numbers are never used again, that is for ever.
 func (g *group) removed(from ident.BoxID, q askCounted) bool {
-	return g.rep.failure() == nil && len(g.mem.boxes) > 0 && (appliedIndex(g.rep.state) >= q.Applied || q.Unled && g.leads()) && g.mem.boxes[q.From] != from
+	return g.rep.failure() == nil && len(g.mem.Boxes) > 0 && (appliedIndex(g.rep.state) >= q.Applied || q.Unled && g.leads()) && g.mem.Boxes[q.From] != from
 }
 
 // place notes whether the placement names the replica here.
@@ -59,7 +59,7 @@ func (g *group) place(named bool) {
 		move(&g.standing, placed)
 	case !named && g.standing == placed:
 		move(&g.standing, unplaced)
-		g.unled = g.n.tallies.running() && (g.lead == 0 || g.leaderless() || g.mem.alone(g.id))
+		g.unled = g.n.tallies.running() && (g.lead == 0 || g.leaderless() || g.mem.Alone(g.id))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/member"
 )
 
 func TestFramesComeBackAndAreBounded(t *testing.T) {
@@ -80,7 +81,7 @@ func FuzzDecodeEntry(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if len(e.Holders) > maxReplicas {
+		if len(e.Holders) > member.Max {
 			t.Fatal("over the limit")
 		}
 		again, err := decodeEntry(e.encode())
@@ -94,7 +95,7 @@ func TestEntriesAreBounded(t *testing.T) {
 	if _, err := decodeEntry(make([]byte, maxEntry+1)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("an entry over the limit: %v", err)
 	}
-	many := entry{Kind: entryWrite, Holders: make([]ident.ReplicaID, maxReplicas+1)}
+	many := entry{Kind: entryWrite, Holders: make([]ident.ReplicaID, member.Max+1)}
 	if _, err := decodeEntry(many.encode()); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("an entry with too many holders: %v", err)
 	}
@@ -145,7 +146,7 @@ func TestABoxBringsOnlyItsOwn(t *testing.T) {
 		{"unknown kind", me, swap(write, func(c *settleCall) { c.Entry.Kind = 3 }), false},
 		{"wrong key", me, swap(write, func(c *settleCall) { c.Key = "x" }), false},
 		{"garbage", me, swap(write, func(c *settleCall) { c.Entry.Body = []byte{1, 2} }), false},
-		{"too many holders", me, swap(write, func(c *settleCall) { c.Entry.Holders = make([]ident.ReplicaID, maxReplicas+1) }), false},
+		{"too many holders", me, swap(write, func(c *settleCall) { c.Entry.Holders = make([]ident.ReplicaID, member.Max+1) }), false},
 	}
 	for _, tt := range tests {
 		if err := mayBring(tt.from, tt.call); (err == nil) != tt.ok {

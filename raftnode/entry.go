@@ -5,6 +5,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
+	"redhen/raftnode/member"
 )
 
 // entryKind says which state machine an entry is for. The numbers are on disk: never reused.
@@ -36,7 +37,7 @@ func decodeEntry(b []byte) (entry, error) {
 	if err := wire.Unmarshal(b, &e); err != nil {
 		return e, fmt.Errorf("entry: %w", err)
 	}
-	if len(e.Holders) > maxReplicas {
+	if len(e.Holders) > member.Max {
 		return e, fmt.Errorf("entry with %d holders: %w", len(e.Holders), wire.ErrTooLarge)
 	}
 	return e, nil

@@ -15,6 +15,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 )
 
@@ -130,8 +131,10 @@ func (n *Node) carryOver(r *replica, note eraNote) error { return inOrder(n.eraS
 
 func (n *Node) eraSteps(r *replica, note eraNote) (steps []func() error) {
 	switch {
-	case r.members.Load().era < note.Era:
-		steps = []func() error{r.applyTail, func() error { return r.enterEra(note) }, r.state.Flush}
+	case r.members.Load().Era < note.Era:
+		// mutant: takeover without the log's tail
+		steps = append(steps, r.applyTail)
+		steps = append(steps, func() error { return r.enterEra(note) }, r.state.Flush)
 		steps = append(steps, n.movingSteps(r, note.New, 0)...)
 	case r.logGoesOn(): // the log is that of the era already, and has what was answered in it: only names are missing
 		steps = append(steps, r.state.Close)
@@ -195,15 +198,11 @@ func (r *replica) enterEra(note eraNote) error {
 		return err
 	}
 	index, term := r.state.Applied()
-	mem := members{
-		conf:  &pb.ConfState{Voters: []uint64{uint64(note.New)}},
-		boxes: map[ident.ReplicaID]ident.BoxID{note.New: r.n.cfg.Box},
-		era:   note.Era,
-	}
+	mem := member.Only(note.New, r.n.cfg.Box, note.Era)
 	// No term of one side is one of another that began an era from the same log.
 	next := 1 + uint64(note.New)%(1<<24)
 	err = r.state.Apply(index+1, max(term, hs.GetTerm())+next, func(tx kv.Writer) error {
-		if err := mem.write(tx); err != nil || note.Command == nil {
+		if err := mem.Write(tx); err != nil || note.Command == nil {
 			return err
 		}
 		c, err := directory.DecodeCommand(note.Command)

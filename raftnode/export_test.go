@@ -32,7 +32,7 @@ func (n *Node) SettleAgain(ctx context.Context, shard ident.ShardID, w catalog.W
 // SettleHeld has a write committed by the word that its bytes are at the first boxes of
 // the voters, and returns in how many houses it is kept by that.
 func (n *Node) SettleHeld(ctx context.Context, shard ident.ShardID, w catalog.Write, at int) (int, error) {
-	res, err := n.settleWrite(ctx, shard, w, n.replica(shard).members.Load().voters()[:at])
+	res, err := n.settleWrite(ctx, shard, w, n.replica(shard).members.Load().Voters()[:at])
 	if err == nil && res.write.Status != catalog.Done {
 		err = fmt.Errorf("%v", res.write.Status)
 	}
@@ -82,24 +82,31 @@ func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replica(shard).fa
 // applied: then the old voters are needed, too.
 func (n *Node) Between(shard ident.ShardID) bool {
 	rep := n.replica(shard)
-	return rep != nil && rep.members.Load().joint()
+	return rep != nil && rep.members.Load().Joint()
 }
-
-// Forget has the garbage collection leave out one kind of root.
-func (n *Node) Forget(kind string) { n.care.forgets.Store(&kind) }
 
 // Needed returns the chunks that something on this box needs and must be here. What
 // an entry needs that is not applied yet may still have to come.
 func (n *Node) Needed(ctx context.Context) (map[chunk.Hash]bool, error) {
 	needed := map[chunk.Hash]bool{}
-	err := n.neededBut(ctx, rootLogs, func(h chunk.Hash) { needed[h] = true })
+	tell := func(h chunk.Hash) { needed[h] = true }
+	n.care.uploads.each(false, tell)
+	err := errors.Join(n.neededByBranches(ctx, tell), n.neededByJournals(ctx, tell))
+	for shard, rep := range n.held() {
+		if shard != ident.CircleShard {
+			err = errors.Join(err, rep.neededByCatalog(ctx, tell))
+		}
+	}
 	return needed, err
 }
 
-// NeededNow is Needed with what Forget leaves out.
-func (n *Node) NeededNow(ctx context.Context) (map[chunk.Hash]bool, error) {
-	needed := map[chunk.Hash]bool{}
-	err := n.needed(ctx, func(h chunk.Hash) { needed[h] = true })
+// NeededButByJournals returns the chunks that garbage collection keeps for anything but a write that waits.
+func (n *Node) NeededButByJournals(ctx context.Context) (map[chunk.Hash]bool, error) {
+	uses, needed := map[chunk.Hash]int{}, map[chunk.Hash]bool{}
+	err := errors.Join(n.needed(ctx, func(h chunk.Hash) { uses[h]++ }), n.neededByJournals(ctx, func(h chunk.Hash) { uses[h]-- }))
+	for h, n := range uses {
+		needed[h] = n > 0
+	}
 	return needed, err
 }
 

@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -260,12 +261,9 @@ func (w *sweeper) waiting() string {
 	return ""
 }
 
-// run takes steps until a lie shows; the mistake, unless empty, is planted in all boxes.
-func (w *sweeper) run(steps int, mistake string) {
+// run takes steps until a lie shows.
+func (w *sweeper) run(steps int) {
 	for range steps {
-		for _, b := range w.c.Up() {
-			b.Node.Forget(mistake)
-		}
 		what := w.step()
 		if w.check(what); w.lie != nil {
 			return
@@ -322,14 +320,14 @@ func inSweeper(t *testing.T, seed uint64, fn func(*sweeper)) {
 // TestOnlyGarbageGoes: whatever people do and boxes suffer, no chunk goes that
 // something at its box needs; and in the end all garbage goes.
 func TestOnlyGarbageGoes(t *testing.T) {
-	seeds, steps := uint64(4), 25
+	seeds, steps := cmp.Or(*seedsFlag, 4), 25
 	if testing.Short() {
 		seeds, steps = 1, 8
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inSweeper(t, seed, func(w *sweeper) {
-				if w.run(steps, ""); w.lie != nil {
+				if w.run(steps); w.lie != nil {
 					w.Fatal(w.lie)
 				}
 				w.garbageGoes()
@@ -337,31 +335,6 @@ func TestOnlyGarbageGoes(t *testing.T) {
 					w.Fatal(w.lie)
 				}
 			})
-		})
-	}
-}
-
-// TestTheGarbageTestBites: a collection that leaves out a kind of root is caught.
-// Logs and journals have a test of their own (TestWhatWaitsIsNoGarbage): here entries are applied
-// at once, and a write that waits is offered again every few seconds, which rescues its chunks.
-func TestTheGarbageTestBites(t *testing.T) {
-	if testing.Short() || raceEnabled {
-		t.Skip("one run of each is enough")
-	}
-	for _, mistake := range []string{"uploads", "catalogs"} {
-		t.Run(mistake, func(t *testing.T) {
-			for seed := range uint64(8) {
-				caught := false
-				inSweeper(t, seed, func(w *sweeper) {
-					w.run(25, mistake)
-					caught = w.lie != nil
-				})
-				if caught {
-					t.Logf("caught by seed %d", seed)
-					return
-				}
-			}
-			t.Error("not caught")
 		})
 	}
 }

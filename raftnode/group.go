@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 )
 
@@ -21,7 +22,7 @@ type group struct {
 	shard ident.ShardID
 	id    ident.ReplicaID
 	rn    *raft.RawNode
-	mem   members // as raft has it: every conf change applied so far
+	mem   member.Set // as raft has it: every conf change applied so far
 	hints map[ident.ReplicaID]ident.BoxID
 
 	lead     ident.ReplicaID
@@ -79,7 +80,7 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		ID:                        uint64(g.id),
 		ElectionTick:              electionTicks,
 		HeartbeatTick:             heartbeatTicks,
-		Storage:                   &startStorage{rep.log, applied, g.mem.conf},
+		Storage:                   &startStorage{rep.log, applied, g.mem.Conf},
 		Applied:                   applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             128 << 10,
@@ -134,7 +135,7 @@ func (g *group) leads() bool { return g.lead == g.id && g.id != 0 }
 func (g *group) leaderBox() ident.BoxID { return g.boxOf(g.lead) }
 
 func (g *group) boxOf(id ident.ReplicaID) ident.BoxID {
-	if b, ok := g.mem.boxes[id]; ok {
+	if b, ok := g.mem.Boxes[id]; ok {
 		return b
 	}
 	return g.hints[id]
@@ -181,6 +182,7 @@ func (g *group) step(from ident.BoxID, m *pb.Message) {
 	if g.silent() {
 		return
 	}
+	// mutant: fence off
 	if m.GetTo() != uint64(g.id) {
 		g.hearOtherNumber(ident.ReplicaID(m.GetTo()))
 		return
@@ -230,7 +232,7 @@ func (g *group) mayBe(from ident.BoxID, m *pb.Message) error {
 		}
 		return nil
 	}
-	if len(g.hints) >= maxReplicas {
+	if len(g.hints) >= member.Max {
 		clear(g.hints) // of replicas that are long members, or gone
 	}
 	g.hints[id] = from
@@ -453,7 +455,7 @@ func (g *group) settled() bool {
 			live = append(live, r)
 		}
 	}
-	return !g.mem.joint() && g.mem.heldByMajority(live)
+	return !g.mem.Joint() && g.mem.Majority(live)
 }
 
 // rest puts an idle group that this replica leads to sleep, and tells the others.
@@ -462,7 +464,7 @@ func (g *group) rest() {
 		return
 	}
 	last, _ := g.rep.log.LastIndex()
-	for id, box := range g.mem.boxes {
+	for id, box := range g.mem.Boxes {
 		if id != g.id {
 			s := sleep{g.shard, id, g.id, g.term, last}
 			g.n.post(box, func(f *frame) { f.Sleep = append(f.Sleep, s) }, 64)

@@ -109,7 +109,7 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 // mayHold reports whether a box may fetch a shard's state: to hold it, or to compare it
 // with a branch that it brings home. It may read the shard from here anyway.
 func (n *Node) mayHold(rep *replica, box ident.BoxID) bool {
-	return rep.shard == ident.CircleShard || slices.Contains(n.everybody(), box) || rep.members.Load().replicaOf(box) != 0
+	return rep.shard == ident.CircleShard || slices.Contains(n.everybody(), box) || rep.members.Load().ReplicaOf(box) != 0
 }
 
 // offerState offers a copy of the state that has at least an index: the last one

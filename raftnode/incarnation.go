@@ -15,7 +15,7 @@ func ofEra(inc, era uint64) bool { return inc&0xff == era&0xff }
 // eraNow returns the era in which the state here is, without one that of which the circle knows.
 func (s *Space) eraNow() uint64 {
 	if rep := s.n.replica(s.id); rep != nil && appliedIndex(rep.state) > 0 {
-		return rep.members.Load().era
+		return rep.members.Load().Era
 	}
 	return s.n.placedEra(s.id)
 }

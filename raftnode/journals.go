@@ -72,6 +72,7 @@ func (n *Node) journalsThere() (ids []ident.ShardID, _ error) {
 		}
 		for _, name := range names {
 			base, ours := strings.CutSuffix(name, suffix)
+			// mutant: a missing journal was never there
 			if id, err := ident.ParseShardID(base); ours && err == nil {
 				ids = append(ids, id)
 			}

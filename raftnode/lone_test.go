@@ -17,6 +17,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
 	"redhen/raftnode/vfs"
@@ -110,10 +111,10 @@ func (n *lone) do(fn func()) {
 // shard begins a shard with replica 1 here as its voter, and others as learners 2, 3, ….
 func (n *lone) shard(id ident.ShardID, others ...ident.BoxID) *group {
 	n.t.Helper()
-	m := members{conf: &pb.ConfState{Voters: []uint64{1}}, boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
+	m := member.Set{Conf: &pb.ConfState{Voters: []uint64{1}}, Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
 	for i, box := range others {
-		m.conf.Learners = append(m.conf.Learners, uint64(i+2))
-		m.boxes[ident.ReplicaID(i+2)] = box
+		m.Conf.Learners = append(m.Conf.Learners, uint64(i+2))
+		m.Boxes[ident.ReplicaID(i+2)] = box
 	}
 	if err := n.begin(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
@@ -152,9 +153,9 @@ func (n *lone) worn(id ident.ShardID) {
 // following begins a shard here as a learner, of which another box has the vote.
 func (n *lone) following(id ident.ShardID, voter ident.BoxID) {
 	n.t.Helper()
-	m := members{
-		conf:  &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
-		boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box, 2: voter},
+	m := member.Set{
+		Conf:  &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
+		Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box, 2: voter},
 	}
 	if err := n.begin(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)

@@ -12,16 +12,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-
-	"go.etcd.io/raft/v3"
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/member"
 	"redhen/raftnode/vfs"
 )
 
@@ -114,7 +114,7 @@ func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
 		for name, e := range map[string]entry{
-			"too many holders": {Kind: entryWrite, Holders: make([]ident.ReplicaID, maxReplicas+1)},
+			"too many holders": {Kind: entryWrite, Holders: make([]ident.ReplicaID, member.Max+1)},
 			"too large":        {Kind: entryWrite, Body: make([]byte, maxEntry)},
 		} {
 			n.do(func() {

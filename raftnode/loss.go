@@ -19,6 +19,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 )
 
 // A state of which only a part could be read is repaired, and gets all that the log has. It is not what the
@@ -59,13 +60,13 @@ type partial struct {
 
 func (p *partial) repair(tx kv.Writer) error {
 	r := p.rep
-	m, err := readMembers(tx)
+	m, err := member.Read(tx)
 	if err != nil {
 		return err
 	}
 	if r.shard != ident.CircleShard {
-		m.era = cmp.Or(m.era, r.n.placedEra(r.shard))
-		p.lost = catalog.Repair(tx, catalog.WriteID{Box: r.n.cfg.Box, Inc: newIncarnation(m.era)}, max(r.n.now().UnixMilli(), 0))
+		m.Era = cmp.Or(m.Era, r.n.placedEra(r.shard))
+		p.lost = catalog.Repair(tx, catalog.WriteID{Box: r.n.cfg.Box, Inc: newIncarnation(m.Era)}, max(r.n.now().UnixMilli(), 0))
 	} else if p.lost, err = r.n.machine.Repair(tx, max(p.from.Index, 1), r.n.cfg.Box, nil); err != nil {
 		return err
 	}
@@ -74,20 +75,20 @@ func (p *partial) repair(tx kv.Writer) error {
 		return err
 	}
 	if r.shard != ident.CircleShard {
-		p.alone = r.n.holdsAlone(r.shard, m) || r.pooled != nil && m.boxes[r.id] != "" && r.logReaches(p.from.Index)
+		p.alone = r.n.holdsAlone(r.shard, m) || r.pooled != nil && m.Boxes[r.id] != "" && r.logReaches(p.from.Index)
 	} else if err := p.finishCircle(tx, &m); err != nil {
 		return err
 	}
-	if p.alone && (!m.has(r.id) || m.boxes[r.id] == "" || !r.logReaches(p.from.Index)) {
-		m.conf, m.boxes = &pb.ConfState{Voters: []uint64{uint64(r.id)}}, map[ident.ReplicaID]ident.BoxID{r.id: r.n.cfg.Box}
+	if p.alone && (!m.Has(r.id) || m.Boxes[r.id] == "" || !r.logReaches(p.from.Index)) {
+		m = member.Only(r.id, r.n.cfg.Box, m.Era)
 	}
-	return m.write(tx)
+	return m.Write(tx)
 }
 
 // apply does what an entry can still do: what it builds on may be lost.
-func (p *partial) apply(tx kv.Writer, m *members, e *pb.Entry) error {
-	if cc, _ := confChange(e); cc != nil {
-		if next, err := m.after(cc, e.GetIndex()); err == nil {
+func (p *partial) apply(tx kv.Writer, m *member.Set, e *pb.Entry) error {
+	if cc, _ := member.ChangeOf(e); cc != nil {
+		if next, err := m.After(cc, e.GetIndex()); err == nil {
 			*m = next
 		}
 		return nil
@@ -112,7 +113,7 @@ func (p *partial) apply(tx kv.Writer, m *members, e *pb.Entry) error {
 }
 
 // finishCircle refuses records whose roster is not the last that this box knew, and has those of a box without friends name all that it holds.
-func (p *partial) finishCircle(tx kv.Writer, m *members) error {
+func (p *partial) finishCircle(tx kv.Writer, m *member.Set) error {
 	n, v := p.rep.n, p.rep.n.machine.View(tx)
 	boxes, known := v.Roster(), n.others()
 	others := slices.DeleteFunc(boxes.Members(), func(b roster.Box) bool { return b.ID == n.cfg.Box })
@@ -124,7 +125,7 @@ func (p *partial) finishCircle(tx kv.Writer, m *members) error {
 		return nil
 	}
 	placed, _ := v.Placement(ident.CircleShard)
-	m.era = cmp.Or(m.era, placed.Era)
+	m.Era = cmp.Or(m.Era, placed.Era)
 	states, err := n.stateFiles()
 	held := map[ident.ShardID]ident.ReplicaID{ident.CircleShard: p.rep.id}
 	for _, f := range states {
@@ -138,11 +139,11 @@ func (p *partial) finishCircle(tx kv.Writer, m *members) error {
 func (n *Node) noFriends() bool { return len(n.others()) == 0 }
 
 // holdsAlone reports whether it is known that no other box of the circle holds a space, by its placement or by a membership.
-func (n *Node) holdsAlone(shard ident.ShardID, m members) (alone bool) {
+func (n *Node) holdsAlone(shard ident.ShardID, m member.Set) (alone bool) {
 	if rep := n.replica(ident.CircleShard); rep == nil || rep.standIn != nil {
 		return false
 	}
-	boxes := slices.AppendSeq(n.holders(shard), maps.Values(m.boxes))
+	boxes := slices.AppendSeq(n.holders(shard), maps.Values(m.Boxes))
 	err := n.Directory(func(v directory.View) error {
 		p, _ := v.Placement(shard)
 		alone = numberOf(p, n.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != n.cfg.Box && v.Roster().Active(b) })

@@ -167,6 +167,7 @@ func (n *Node) checkLists(ctx context.Context) (read, bad int) {
 // Where both are good, what was set aside is not needed any more.
 func (r *replica) check(ctx context.Context) error {
 	err := r.state.Check(ctx)
+	// mutant: never check the second copy
 	if err == nil {
 		err = r.checkSecond(ctx)
 	}

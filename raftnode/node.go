@@ -447,7 +447,7 @@ func (n *Node) startGroup(rep *replica) error {
 	n.groups[rep.shard] = g
 	rep.enter(running)
 	n.heedLoss(rep)
-	if voters := g.mem.voters(); len(voters) == 1 && voters[0] == g.id {
+	if voters := g.mem.Voters(); len(voters) == 1 && voters[0] == g.id {
 		if err := g.rn.Campaign(); err != nil { // nobody else could win
 			return fmt.Errorf("start raft of shard %s: %w", rep.shard, err)
 		}

@@ -49,8 +49,8 @@ func (n *Node) checkUsed(r *replica) {
 // unnotedEra returns the note of an era which the state has entered while its name is still that of before.
 func (r *replica) unnotedEra() (eraNote, bool) {
 	m := r.members.Load()
-	id := m.replicaOf(r.n.cfg.Box)
-	return eraNote{Old: r.id, New: id, Era: m.era}, m.era > 0 && id > r.id && m.alone(id)
+	id := m.ReplicaOf(r.n.cfg.Box)
+	return eraNote{Old: r.id, New: id, Era: m.Era}, m.Era > 0 && id > r.id && m.Alone(id)
 }
 
 // wayToGo returns the note that this box gives way, if one stands and can be followed. Else it is done

@@ -35,6 +35,7 @@ func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) erro
 		return nil
 	}
 	for shard, p := range placements {
+		// mutant: vote again under forgotten numbers
 		if n.replica(shard) != nil {
 			continue
 		}

@@ -74,6 +74,7 @@ func (n *Node) sideSteps(rep *replica, p place) []func() error {
 // branchOff makes a branch of all that a replica has. That gets a number of its own: the replica may part again
 // before it is home. What only it has is in the journal first, so that readers here never miss it.
 func (n *Node) branchOff(rep *replica) error {
+	// mutant: give way without a branch
 	id := newNumberAfter(rep.id)
 	path, half := n.branchPath(rep.shard, id), n.theirsPath(rep.shard)+statedir.DotMine // a start removes the half
 	if err := n.lastWords(rep, id); err != nil {
@@ -123,6 +124,7 @@ func (g *group) offerDropped(m *pb.Message) {
 		}
 		return nil
 	})
+	// mutant: drop what raft takes back
 	if len(ws) > 0 {
 		g.n.spawn(func(context.Context) { g.n.Space(g.shard).offerFound(ws) })
 	}

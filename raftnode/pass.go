@@ -72,9 +72,9 @@ func (s *Space) enough(boxes []ident.BoxID) bool {
 	m := s.membership()
 	var ids []ident.ReplicaID
 	for _, box := range boxes {
-		ids = append(ids, m.replicasOf(box)...)
+		ids = append(ids, m.ReplicasOf(box)...)
 	}
-	return len(ids) > 0 && m.heldByMajority(ids)
+	return len(ids) > 0 && m.Majority(ids)
 }
 
 // freeAtVoters returns the room of the other voters in reach; of none where those are too few.

@@ -33,7 +33,7 @@ func (r *replica) poolAfter() time.Duration {
 // pool has a stateless replica opened anew with the files of the other holders, if all have said that they
 // wait, too, and this one goes first.
 func (n *Node) pool(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(n.keepersOf(rep.shard), maps.Values(cmp.Or(rep.standIn, rep).members.Load().boxes)), n.others()
+	boxes, active := slices.AppendSeq(n.keepersOf(rep.shard), maps.Values(cmp.Or(rep.standIn, rep).members.Load().Boxes)), n.others()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
 	if len(boxes) == 0 || n.Level() < 2 {

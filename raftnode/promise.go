@@ -19,6 +19,7 @@ import (
 // at returns the write as it is shown and offered at a level. It is called with Space.mu held.
 func (p *pending) at(level uint64) catalog.Write {
 	w := p.write
+	// mutant: forget what was promised
 	w.Promised = p.promised
 	return w.For(level)
 }
@@ -64,6 +65,7 @@ func (s *Space) takes(p *pending, out catalog.Outcome) bool {
 // makesGood keeps a promise by the means of level 1, which refuses a Put all the same: it restores the bytes, and
 // puts that result in the place of the refusal. It is false while that is not decided.
 func (s *Space) makesGood(ctx context.Context, p *pending, res *result) bool {
+	// mutant: no promises at level 1
 	if !res.write.Status.Refused() || res.write.Node == catalog.Root || !s.binds(p) {
 		return true
 	}

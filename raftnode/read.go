@@ -335,13 +335,14 @@ func (s *Space) answerHere(rep *replica, q readCallOf) (r readReply, err error) 
 	old, now := rep.level() < 2, rep.clock()
 	var where []byte
 	err = s.viewAt(rep, func(v catalog.View, applied uint64, open catalog.Digest) error {
+		// mutant: a folder's digest without what waits here
 		where = binary.BigEndian.AppendUint64(open[:], applied)
 		r, err = look(v, q, now)
 		return err
 	})
 	if old {
 		_, term := rep.state.Applied()
-		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.members.Load().era, term)))
+		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.members.Load().Era, term)))
 	}
 	return r, err
 }
@@ -492,7 +493,10 @@ func codeOf(err error) string {
 // Barrier returns when the state here holds everything that was committed when it
 // was called: a read after it is linearizable. It needs a replica here and a
 // quorum (raft's ReadIndex).
-func (s *Space) Barrier(ctx context.Context) error { return s.n.barrier(ctx, s.id) }
+func (s *Space) Barrier(ctx context.Context) error {
+	// mutant: read without ReadIndex
+	return s.n.barrier(ctx, s.id)
+}
 
 func (n *Node) barrier(ctx context.Context, shard ident.ShardID) error {
 	rep := n.replica(shard)

@@ -82,9 +82,10 @@ func (g *group) stamp(body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !ofEra(w.ID.Inc, g.mem.era) {
+	if !ofEra(w.ID.Inc, g.mem.Era) {
 		w.Floor = 0
 	}
 	w.Now = g.rep.clock().Time
+	// mutant: the catalog's time by the wall
 	return catalog.EncodeWrite(w.For(max(w.Level, g.rep.level())))
 }

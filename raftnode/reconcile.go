@@ -1,10 +1,8 @@
 package raftnode
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -41,7 +39,7 @@ func (n *Node) reconcile() {
 // learner; one that has everything becomes a voter, in one joint change with those
 // that go; one that is not wanted goes.
 func (g *group) reconcile(want []placement.Replica) {
-	if g.mem.joint() || g.rep.failure() != nil {
+	if g.mem.Joint() || g.rep.failure() != nil {
 		return
 	}
 	st := g.rn.BasicStatus()
@@ -58,7 +56,7 @@ func (g *group) reconcile(want []placement.Replica) {
 
 func (g *group) addLearner(want []placement.Replica) bool {
 	for _, r := range want {
-		if !g.mem.has(r.ID) && g.mem.replicaOf(r.Box) == 0 {
+		if !g.mem.Has(r.ID) && g.mem.ReplicaOf(r.Box) == 0 {
 			return g.change(map[ident.ReplicaID]ident.BoxID{r.ID: r.Box},
 				change(pb.ConfChangeAddLearnerNode, r.ID))
 		}
@@ -67,8 +65,8 @@ func (g *group) addLearner(want []placement.Replica) bool {
 }
 
 func (g *group) removeLearner(want []placement.Replica) bool {
-	for _, id := range slices.Sorted(maps.Keys(g.mem.boxes)) {
-		if !g.mem.isVoter(id) && !contains(want, id) {
+	for _, id := range slices.Sorted(maps.Keys(g.mem.Boxes)) {
+		if !g.mem.IsVoter(id) && !contains(want, id) {
 			return g.change(nil, change(pb.ConfChangeRemoveNode, id))
 		}
 	}
@@ -79,7 +77,7 @@ func (g *group) removeLearner(want []placement.Replica) bool {
 // entry and every chunk, and nothing promised would be lost with those that go. While the shard grows it
 // takes them one by one; a swap is one joint change.
 func (g *group) changeVoters(want []placement.Replica) bool {
-	now := g.mem.voters()
+	now := g.mem.Voters()
 	target, held := g.targetVoters(want)
 	arriving := without(target, now)
 	leaving := without(now, target)
@@ -116,8 +114,8 @@ func (g *group) targetVoters(want []placement.Replica) (target, held []ident.Rep
 		if r.Role != placement.Voter {
 			continue
 		}
-		old := g.mem.replicaOf(r.Box)
-		if !g.mem.has(r.ID) && g.mem.isVoter(old) {
+		old := g.mem.ReplicaOf(r.Box)
+		if !g.mem.Has(r.ID) && g.mem.IsVoter(old) {
 			target, held = append(target, old), append(held, old)
 			continue
 		}
@@ -171,6 +169,7 @@ func (g *group) fit(id ident.ReplicaID) bool {
 	if !ok || !g.n.beats.alive(box) || pr.State != tracker.StateReplicate || pr.Match < g.mark {
 		return false
 	}
+	// mutant: promote with debt
 	if w := g.whole[id]; g.shard != ident.CircleShard && (w.to == 0 || w.to+matchSlack < g.mark) {
 		return false
 	}
@@ -185,7 +184,7 @@ func (g *group) steady(id ident.ReplicaID) bool {
 // passOn moves leadership to a voter that stays.
 func (g *group) passOn(target []ident.ReplicaID) bool {
 	for _, id := range target {
-		if g.mem.isVoter(id) && g.n.beats.alive(g.boxOf(id)) {
+		if g.mem.IsVoter(id) && g.n.beats.alive(g.boxOf(id)) {
 			g.touch()
 			g.rn.TransferLeader(uint64(id))
 			return true
@@ -230,22 +229,9 @@ func (g *group) heir() ident.ReplicaID {
 	var match uint64
 	for id, pr := range g.rn.Status().Progress {
 		r := ident.ReplicaID(id)
-		if r != g.id && g.mem.isVoter(r) && g.n.beats.alive(g.boxOf(r)) && pr.Match >= match {
+		if r != g.id && g.mem.IsVoter(r) && g.n.beats.alive(g.boxOf(r)) && pr.Match >= match {
 			best, match = r, pr.Match
 		}
 	}
 	return best
-}
-
-// String lists the replicas in the order of their numbers.
-func (m members) String() string {
-	var parts []string
-	for _, id := range slices.Sorted(maps.Keys(m.boxes)) {
-		role := "learner"
-		if m.isVoter(id) {
-			role = "voter"
-		}
-		parts = append(parts, fmt.Sprintf("%d %s at %s", id, role, m.boxes[id].Short()))
-	}
-	return strings.Join(parts, ", ")
 }

@@ -19,6 +19,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 )
 
@@ -35,6 +36,7 @@ const (
 
 // RemainsIn looks at a state directory on which no Node is open. It changes nothing.
 func RemainsIn(dir string, log *raftlog.Log, chunks *chunk.Store) (Remains, error) {
+	// mutant: take a box with chunks for new
 	for range chunks.All() {
 		return OfCircle, nil
 	}
@@ -134,12 +136,12 @@ func Owners(dir string) iter.Seq[ident.BoxID] {
 			if !ok {
 				continue
 			}
-			var m members
+			var m member.Set
 			err := peek(filepath.Join(dir, name), func(r kv.Reader) (err error) {
-				m, err = readMembers(r)
+				m, err = member.Read(r)
 				return err
 			})
-			if err == nil && m.boxes[id] != "" && !yield(m.boxes[id]) {
+			if err == nil && m.Boxes[id] != "" && !yield(m.Boxes[id]) {
 				return
 			}
 		}

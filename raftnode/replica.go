@@ -22,6 +22,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 )
 
@@ -36,7 +37,7 @@ type replica struct {
 	state *kv.Store
 	log   *raftlog.Storage
 
-	members   atomic.Pointer[members]
+	members   atomic.Pointer[member.Set]
 	seen      atomic.Pointer[groupView]
 	work      *mail // for the applier
 	unflushed bool  // the applier's: the last flush failed
@@ -147,7 +148,7 @@ func (n *Node) statePath(shard ident.ShardID, id ident.ReplicaID) string {
 
 func (r *replica) loadMembers() error {
 	return r.state.View(func(rd kv.Reader) error {
-		m, err := readMembers(rd)
+		m, err := member.Read(rd)
 		r.members.Store(&m)
 		r.reckoning.learn(catalog.View{Reader: rd}, r.n.now())
 		return err
@@ -186,7 +187,7 @@ func (r *replica) catchUpLog() error {
 			r.enter(logless)
 			return nil
 		}
-		if err := r.resetLog(index, term, r.members.Load().conf); err != nil {
+		if err := r.resetLog(index, term, r.members.Load().Conf); err != nil {
 			return err
 		}
 	}
@@ -266,21 +267,21 @@ func (r *replica) resetLog(index, term uint64, conf *pb.ConfState) error {
 
 // bootstrap gives a fresh replica its first membership, the same at every
 // replica that begins with it: state and log begin after index 1 of term 1.
-func (r *replica) bootstrap(m members) error {
+func (r *replica) bootstrap(m member.Set) error {
 	if index, _ := r.state.Applied(); index > 0 {
 		return nil
 	}
 	if err := r.beginReset(1); err != nil {
 		return err
 	}
-	if err := r.state.Apply(1, 1, m.write); err != nil {
+	if err := r.state.Apply(1, 1, m.Write); err != nil {
 		return err
 	}
 	if err := r.state.Flush(); err != nil {
 		return err
 	}
 	r.members.Store(&m)
-	if err := r.resetLog(1, 1, m.conf); err != nil {
+	if err := r.resetLog(1, 1, m.Conf); err != nil {
 		return err
 	}
 	return r.endReset()
@@ -427,35 +428,16 @@ func (r *replica) applyOne(e *pb.Entry) (cc *pb.ConfChangeV2, res result, err er
 	return nil, res, err
 }
 
-// confChange returns the change of membership that an entry brings, nil for any other entry.
-func confChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
-	cc, v1 := &pb.ConfChangeV2{}, &pb.ConfChange{}
-	var err error
-	switch e.GetType() {
-	case pb.EntryConfChange:
-		err = proto.Unmarshal(e.GetData(), v1)
-		cc = v1.AsV2()
-	case pb.EntryConfChangeV2:
-		err = proto.Unmarshal(e.GetData(), cc)
-	default:
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("conf change: %w", err)
-	}
-	return cc, nil
-}
-
 func (r *replica) applyConf(e *pb.Entry) (*pb.ConfChangeV2, error) {
-	cc, err := confChange(e)
+	cc, err := member.ChangeOf(e)
 	if err != nil {
 		return nil, err
 	}
-	next, err := r.members.Load().after(cc, e.GetIndex())
+	next, err := r.members.Load().After(cc, e.GetIndex())
 	if err != nil {
 		return nil, err
 	}
-	if err := r.state.Apply(e.GetIndex(), e.GetTerm(), next.write); err != nil {
+	if err := r.state.Apply(e.GetIndex(), e.GetTerm(), next.Write); err != nil {
 		return nil, err
 	}
 	r.members.Store(&next)
@@ -499,6 +481,7 @@ func (r *replica) cutLog() {
 		return
 	}
 	to := durable - r.n.cfg.KeepEntries
+	// mutant: cut the log above the second copy
 	to = min(to, r.secondNeeds())
 	r.mu.Lock()
 	if r.snapshot != nil {

@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
 )
@@ -89,7 +90,7 @@ func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 					n.start()
 					n.do(func() { // what the placement asks for at every start
 						if n.replica(7) == nil {
-							if err := n.create(7, 1, firstMembers(nil, 1)); err != nil {
+							if err := n.create(7, 1, member.First(nil, 1)); err != nil {
 								t.Error(err)
 							}
 						}
@@ -188,7 +189,7 @@ func TestAChangeOfMembersIsDurableBeforeItIsInForce(t *testing.T) {
 		for {
 			done, change := false, g.rep.changes()
 			n.do(func() {
-				if done = !g.mem.has(2); done && g.rep.state.Durable() <= before {
+				if done = !g.mem.Has(2); done && g.rep.state.Durable() <= before {
 					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.state.Durable(), appliedIndex(g.rep.state))
 				}
 			})

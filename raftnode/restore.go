@@ -13,6 +13,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 )
 
@@ -189,7 +190,7 @@ func verified(path string) (at logEnd) {
 }
 
 // firstMembers returns the membership with which this replica began its shard, nil when it did not.
-func (r *replica) firstMembers() (*members, error) {
+func (r *replica) firstMembers() (*member.Set, error) {
 	first := []placement.Replica{{ID: 1, Box: r.n.cfg.Box, Role: placement.Voter}}
 	if r.shard != ident.CircleShard {
 		first = nil
@@ -202,17 +203,17 @@ func (r *replica) firstMembers() (*members, error) {
 			return nil, err
 		}
 	}
-	return firstMembers(first, r.id), nil
+	return member.First(first, r.id), nil
 }
 
 // writeFirst writes the state with which a shard began.
-func writeFirst(path string, m members) error {
+func writeFirst(path string, m member.Set) error {
 	os.Remove(path)
 	s, err := kv.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.Apply(1, 1, m.write), s.Close())
+	return errors.Join(s.Apply(1, 1, m.Write), s.Close())
 }
 
 // over returns a replica that nothing drives, with this one's log and a state.
@@ -235,6 +236,7 @@ func (r *replica) replay(had logEnd) {
 	}
 	err = o.tail(func(e *pb.Entry) (err error) {
 		if e.GetIndex() <= hs.GetCommit() || o.votesAlone() && appliedIndex(o.state)+1 == e.GetIndex() {
+			// mutant: go back to the second copy without the log
 			_, _, err = o.applyOne(e)
 		}
 		return err
@@ -259,6 +261,7 @@ func (n *Node) openMissingCircle() error {
 	if term, _ := n.cfg.Log.Shard(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the founder has the first entry
 		id = 1
 	}
+	// mutant: a missing state was never there
 	if id == 0 {
 		return nil
 	}

@@ -166,7 +166,7 @@ func (s *Space) askForRoom(ctx context.Context, call roomCall) (rows []leaving, 
 	m := s.membership()
 	var holders []ident.ReplicaID
 	if s.n.hasBytes(&call.Content) {
-		holders = m.replicasOf(s.n.cfg.Box)
+		holders = m.ReplicasOf(s.n.cfg.Box)
 	}
 	chosen := map[leaving]bool{}
 	for _, o := range s.n.roomOffers(ctx, s.pushOrder(m), call) {
@@ -175,7 +175,7 @@ func (s *Space) askForRoom(ctx context.Context, call roomCall) (rows []leaving, 
 				chosen[row], rows = true, append(rows, row)
 			}
 		}
-		if holders = append(holders, m.replicasOf(o.box)...); m.heldByMajority(holders) {
+		if holders = append(holders, m.ReplicasOf(o.box)...); m.Majority(holders) {
 			return rows, nil
 		}
 	}

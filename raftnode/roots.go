@@ -16,56 +16,34 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// The kinds of roots of the garbage collection, and the order in which they are
-// read: a content goes from an upload to a write that waits, to a log, to a catalog,
-// so who reads in this order misses none that moves on. A branch
-// goes into journals. (A lease is looked at by package garbage itself; what comes to be
-// needed later is rescued by whoever finds the chunk here.) Whatever else is to keep
-// chunks belongs into this list.
-const (
-	rootUploads  = "uploads"
-	rootBranches = "branches"
-	rootJournals = "journals"
-	rootLogs     = "logs"
-	rootCatalogs = "catalogs"
-)
-
-// needed tells each chunk that something on this box needs, once for each use; an error says that it
-// is not known.
+// needed tells each chunk that something on this box needs, once for each use; an error says that it is not known.
+//
+// The order is the rule: a content goes from an upload to a write that waits, to a log, to a catalog, and a branch goes
+// into journals, so who reads in this order misses none that moves on. (A lease is looked at by package garbage itself; what
+// comes to be needed later is rescued by whoever finds the chunk here.) Whatever else is to keep chunks belongs here.
 func (n *Node) needed(ctx context.Context, tell func(chunk.Hash)) error {
-	forgets := ""
-	if kind := n.care.forgets.Load(); kind != nil {
-		forgets = *kind
-	}
-	return n.neededBut(ctx, forgets, tell)
-}
-
-// neededBut leaves one kind of root out, as a test does that plants a mistake.
-func (n *Node) neededBut(ctx context.Context, forgets string, tell func(chunk.Hash)) error {
-	of := func(kind string) func(chunk.Hash) {
-		if kind == forgets {
-			return func(chunk.Hash) {}
-		}
-		return tell
-	}
 	if fileThere(n.numberlessPath()) || n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
 		return ErrNoCircle // nor is it known which spaces the box should have
 	}
-	n.care.uploads.each(false, of(rootUploads))
-	if err := n.neededByBranches(ctx, of(rootBranches)); err != nil {
-		return fmt.Errorf("%s: %w", rootBranches, err)
+	// mutant: garbage collection ignores uploads
+	n.care.uploads.each(false, tell)
+	if err := n.neededByBranches(ctx, tell); err != nil {
+		return fmt.Errorf("branches: %w", err)
 	}
-	if err := n.neededByJournals(ctx, of(rootJournals)); err != nil {
-		return fmt.Errorf("%s: %w", rootJournals, err)
+	// mutant: garbage collection ignores journals
+	if err := n.neededByJournals(ctx, tell); err != nil {
+		return fmt.Errorf("journals: %w", err)
 	}
 	reps := n.held()
 	delete(reps, ident.CircleShard) // it names none
 	for shard, rep := range reps {
-		if err := rep.neededByLog(ctx, of(rootLogs)); err != nil {
-			return fmt.Errorf("%s: shard %s: %w", rootLogs, shard, err)
+		// mutant: garbage collection ignores logs
+		if err := rep.neededByLog(ctx, tell); err != nil {
+			return fmt.Errorf("logs: shard %s: %w", shard, err)
 		}
-		if err := rep.neededByCatalog(ctx, of(rootCatalogs)); err != nil {
-			return fmt.Errorf("%s: shard %s: %w", rootCatalogs, shard, err)
+		// mutant: garbage collection ignores catalogs
+		if err := rep.neededByCatalog(ctx, tell); err != nil {
+			return fmt.Errorf("catalogs: shard %s: %w", shard, err)
 		}
 	}
 	return nil
@@ -207,6 +185,7 @@ func (n *Node) keepsAll(ctx context.Context) error {
 		return errNoReplica
 	}
 	for shard, rep := range reps {
+		// mutant: garbage goes while chunks are owed
 		if why := rep.unsettled(); why != "" {
 			return fmt.Errorf("%w: shard %s %s", errUnsettled, shard, why)
 		}

@@ -31,12 +31,7 @@ func (n *Node) useReadable(rep *replica) error {
 }
 
 // votesAlone reports whether the replica is the only voter, by what it has applied.
-func (r *replica) votesAlone() bool { return r.members.Load().alone(r.id) }
-
-// alone reports whether the replica is the only voter.
-func (m members) alone(id ident.ReplicaID) bool {
-	return !m.joint() && len(m.conf.GetVoters()) == 1 && m.isVoter(id)
-}
+func (r *replica) votesAlone() bool { return r.members.Load().Alone(r.id) }
 
 // applyReadable applies the entries that can be read and follow the state, as long as this replica
 // decided alone, and returns the writes behind the first gap.

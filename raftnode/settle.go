@@ -15,6 +15,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/transport"
 )
 
@@ -55,16 +56,17 @@ func (r result) decided() bool { return !r.again() && r.write.Status != catalog.
 // those that vote since may owe its bytes still: then one house is all it is sure of.
 func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error) {
 	m := r.members.Load()
-	kept := m.keptIn(r.n.houseOf)
+	kept := m.KeptIn(r.n.houseOf)
 	switch {
 	case e.Kind == entryWrite && r.shard != ident.CircleShard:
 		w, err := catalog.DecodeWrite(e.Body)
 		if err != nil {
 			return result{}, err
 		}
-		out, err := catalog.Apply(tx, index, w, func() bool { return m.heldByMajority(e.Holders) })
+		// mutant: one replica switches one entry too late
+		out, err := catalog.Apply(tx, index, w, func() bool { return m.Majority(e.Holders) })
 		if err == nil && (result{write: out}).decided() { // the bytes of a refused one are kept, too
-			r.debt.expect(index, w.Op.Content, boxesOf(m, e.Holders))
+			r.debt.expect(index, w.Op.Content, m.BoxesOf(e.Holders))
 		}
 		if r.reckoning.learn(catalog.View{Reader: tx}, r.n.now()) {
 			r.n.switched(r.shard, catalog.View{Reader: tx})
@@ -72,7 +74,7 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 		if err == nil && w.Op.Kind == catalog.Purge {
 			r.purged()
 		}
-		if out.Index != index && !m.haveBytes(w.Op.Content, e.Holders) {
+		if c := w.Op.Content; out.Index != index && c != nil && len(c.Chunks) > 0 && !m.Majority(e.Holders) {
 			kept = min(kept, 1)
 		}
 		return result{key: writeKey(w.ID), write: out, kept: kept}, err
@@ -85,16 +87,6 @@ func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error)
 		return result{key: commandKey(c.ID), command: out, kept: kept}, err
 	}
 	return result{}, fmt.Errorf("entry of kind %d: this version of redhen does not know it", e.Kind)
-}
-
-func boxesOf(m *members, ids []ident.ReplicaID) []ident.BoxID {
-	var boxes []ident.BoxID
-	for _, id := range ids {
-		if b, ok := m.boxes[id]; ok {
-			boxes = append(boxes, b)
-		}
-	}
-	return boxes
 }
 
 // awaited is an entry that somebody waits for. A box numbers the writes of each space
@@ -169,7 +161,7 @@ func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e en
 // itself, no house was missing.
 func (n *Node) unsettled(shard ident.ShardID, err error) error {
 	if rep := n.replica(shard); rep != nil && rep.failure() == nil {
-		if m := rep.members.Load(); m.heldByMajority(m.replicasOf(n.cfg.Box)) {
+		if m := rep.members.Load(); m.Majority(m.ReplicasOf(n.cfg.Box)) {
 			return fmt.Errorf("%w: %v", ErrLate, err) // what it wraps may blame houses
 		}
 	}
@@ -284,9 +276,9 @@ func (g *group) wrote(by ident.BoxID) {
 	}
 	g.writer.n++
 	now := g.n.now()
-	to := g.mem.replicaOf(by)
+	to := g.mem.ReplicaOf(by)
 	if by == g.n.cfg.Box || g.writer.n < writerRunLength || now.Sub(g.lastMove) < leaderMoveEvery ||
-		!g.mem.isVoter(to) || g.mem.joint() || g.n.owesChunks(by, g.shard) || !g.fitToLead(to) {
+		!g.mem.IsVoter(to) || g.mem.Joint() || g.n.owesChunks(by, g.shard) || !g.fitToLead(to) {
 		return
 	}
 	g.lastMove = now
@@ -392,7 +384,7 @@ func mayBring(from ident.BoxID, call settleCall) error {
 	default:
 		return fmt.Errorf("entry of kind %d for shard %s", call.Entry.Kind, call.Shard)
 	}
-	if len(call.Entry.Holders) > maxReplicas || len(call.Entry.encode()) > maxEntry {
+	if len(call.Entry.Holders) > member.Max || len(call.Entry.encode()) > maxEntry {
 		return fmt.Errorf("entry: %w", wire.ErrTooLarge)
 	}
 	return nil

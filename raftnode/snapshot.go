@@ -39,7 +39,7 @@ type ownSnapshot struct {
 func (r *replica) ownSnapshot() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.n.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.members.Load().conf) {
+	if s := r.snapshot; s != nil && r.n.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.members.Load().Conf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.making {
@@ -74,7 +74,7 @@ func (r *replica) copyState() (*ownSnapshot, error) {
 	}
 	return &ownSnapshot{
 		meta: &pb.SnapshotMetadata{
-			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: r.members.Load().conf,
+			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: r.members.Load().Conf,
 		},
 		ref:  snapshotRef{r.n.cfg.Box, fmt.Sprintf("%s-%d", r.shard, c.Index), c.Size, c.Hash},
 		path: path,
@@ -228,7 +228,7 @@ func (g *group) followSnapshots() {
 // restarted: what it had of them may be gone, and raft would wait for its answer.
 func (n *Node) resendTo(box ident.BoxID) {
 	for _, g := range n.groups {
-		if id := g.mem.replicaOf(box); id != 0 && !g.sending[id].IsZero() {
+		if id := g.mem.ReplicaOf(box); id != 0 && !g.sending[id].IsZero() {
 			g.hearLost(lostPart{g.shard, id})
 		}
 	}

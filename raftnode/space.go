@@ -364,7 +364,7 @@ func (n *Node) Apart() bool {
 // expelled reports whether the membership in force here counts this replica no more.
 func (r *replica) expelled() bool {
 	m := r.members.Load()
-	return len(m.boxes) > 0 && !m.has(r.id)
+	return len(m.Boxes) > 0 && !m.Has(r.id)
 }
 
 // TogetherWithout reports whether a majority of the circle's houses has been heard by
@@ -372,7 +372,7 @@ func (r *replica) expelled() bool {
 // gone on by itself. Unlike Apart it counts nobody who may yet be heard.
 func (n *Node) TogetherWithout(box ident.BoxID) bool {
 	rep := n.replica(ident.CircleShard)
-	return rep != nil && rep.failure() == nil && rep.members.Load().heldByMajority(rep.heardWithout(box))
+	return rep != nil && rep.failure() == nil && rep.members.Load().Majority(rep.heardWithout(box))
 }
 
 // heardWithout returns the replicas whose boxes were heard lately since the start,
@@ -381,7 +381,7 @@ func (r *replica) heardWithout(left ident.BoxID) (ids []ident.ReplicaID) {
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
 	now := r.n.now()
-	for id, box := range r.members.Load().boxes {
+	for id, box := range r.members.Load().Boxes {
 		last, ever := r.n.heard[box]
 		if box == r.n.cfg.Box || box != left && ever && now.Sub(last) < apartAfter {
 			ids = append(ids, id)
@@ -391,7 +391,7 @@ func (r *replica) heardWithout(left ident.BoxID) (ids []ident.ReplicaID) {
 }
 
 func (r *replica) apart() bool {
-	return r.leadless() >= apartAfter || !r.members.Load().heldByMajority(r.heard())
+	return r.leadless() >= apartAfter || !r.members.Load().Majority(r.heard())
 }
 
 // heard returns the replicas whose boxes were heard lately, by their beats. One that
@@ -400,7 +400,7 @@ func (r *replica) heard() (ids []ident.ReplicaID) {
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
 	now := r.n.now()
-	for id, box := range r.members.Load().boxes {
+	for id, box := range r.members.Load().Boxes {
 		last := r.n.heard[box]
 		if last.Before(r.n.opened) {
 			last = r.n.opened

@@ -185,9 +185,9 @@ func (g *group) status() ShardStatus {
 	}
 	progress := g.rn.Status().Progress
 	last, _ := g.rep.log.LastIndex()
-	for _, id := range slices.Sorted(maps.Keys(g.mem.boxes)) {
-		box := g.mem.boxes[id]
-		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.isVoter(id), Alive: g.n.beats.alive(box)}
+	for _, id := range slices.Sorted(maps.Keys(g.mem.Boxes)) {
+		box := g.mem.Boxes[id]
+		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.IsVoter(id), Alive: g.n.beats.alive(box)}
 		if pr, ok := progress[uint64(id)]; ok && st.Leads {
 			m.Known, m.Owes = g.compared(id), g.n.owesChunks(box, g.shard)
 			m.Behind = last - min(last, pr.Match)

@@ -34,9 +34,11 @@ func (n *Node) survey(ctx context.Context, tell func(chunk.Hash)) (silent chunk.
 	if err := n.underWay(ctx, tell); err != nil {
 		return 0, err
 	}
+	// mutant: clear without asking the others
 	silent = n.askRelied(ctx, tell)
 	n.room.missed.Store(silent != 0 && n.Level() >= 2)
 	reps := n.held()
+	// mutant: clear without a barrier
 	if err := n.upToDate(ctx, reps); err != nil {
 		return 0, err
 	}
@@ -98,7 +100,7 @@ func (n *Node) upToDate(ctx context.Context, reps map[ident.ShardID]*replica) er
 	var all errgroup.Group
 	for shard, rep := range reps {
 		all.Go(func() error {
-			if rep.failure() != nil || !rep.members.Load().heldByMajority(rep.heard()) {
+			if rep.failure() != nil || !rep.members.Load().Majority(rep.heard()) {
 				return fmt.Errorf("%w: shard %s is stopped or apart", errUnsettled, shard)
 			}
 			soon, end := context.WithTimeout(ctx, surveyWait)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/member"
 )
 
 // brake holds back, for a moment, writes whose chunks too few of the voters to come
@@ -26,7 +27,7 @@ func (b brake) rest() time.Duration {
 
 // brakes reports whether a write with these holders of its chunks must wait.
 func (g *group) brakes(holders []ident.ReplicaID) bool {
-	if len(holders) == 0 || !g.braking(g.brake.target) || most(g.brake.target, holders) {
+	if len(holders) == 0 || !g.braking(g.brake.target) || member.Most(g.brake.target, holders) {
 		return false
 	}
 	g.brake.held = true
@@ -43,9 +44,10 @@ func (g *group) braking(target []ident.ReplicaID) bool {
 // A chunk is promised by an entry whose holders were a majority of the voters of its
 // time. Those that stay may be one of them alone, and the others owe it still.
 func (g *group) mayLeave(target []ident.ReplicaID) bool {
-	if !most(target, g.heard(target)) {
+	if !member.Most(target, g.heard(target)) {
 		return false
 	}
+	// mutant: let a voter go whose chunks nobody has
 	if g.shard == ident.CircleShard {
 		return true
 	}
@@ -114,15 +116,4 @@ func heldAt(index uint64, data []byte, to map[ident.ReplicaID]uint64) bool {
 		}
 	}
 	return n > len(to)/2
-}
-
-// most reports whether the ids are a majority of the voters.
-func most(voters, ids []ident.ReplicaID) bool {
-	n := 0
-	for _, v := range voters {
-		if slices.Contains(ids, v) {
-			n++
-		}
-	}
-	return n > len(voters)/2
 }

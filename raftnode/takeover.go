@@ -16,6 +16,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 )
 
 // Why a takeover is not begun. Nothing was changed.
@@ -124,7 +125,7 @@ func (n *Node) judgeLoss(g *group, lost []ident.BoxID) error {
 			return fmt.Errorf("%w: %s", ErrNotLost, b.Short())
 		}
 	}
-	if g.mem.heldByMajority(g.mem.at(func(b ident.BoxID) bool { return !slices.Contains(lost, b) })) {
+	if g.mem.Majority(g.mem.At(func(b ident.BoxID) bool { return !slices.Contains(lost, b) })) {
 		return ErrEnoughLeft
 	}
 	return nil
@@ -132,7 +133,7 @@ func (n *Node) judgeLoss(g *group, lost []ident.BoxID) error {
 
 // left returns the other boxes with a replica of the shard that are not lost.
 func (n *Node) left(g *group, lost []ident.BoxID) []ident.BoxID {
-	boxes := slices.Compact(slices.Sorted(maps.Values(g.mem.boxes)))
+	boxes := slices.Compact(slices.Sorted(maps.Values(g.mem.Boxes)))
 	return slices.DeleteFunc(boxes, func(b ident.BoxID) bool { return b == n.cfg.Box || slices.Contains(lost, b) })
 }
 
@@ -170,7 +171,7 @@ func (n *Node) enoughVote(ctx context.Context, rep *replica, others []ident.BoxI
 		able[box] = err != nil || r.Have
 	}
 	m := rep.members.Load()
-	return !rep.apart() || m.heldByMajority(m.at(func(b ident.BoxID) bool { return able[b] }))
+	return !rep.apart() || m.Majority(m.At(func(b ident.BoxID) bool { return able[b] }))
 }
 
 // logEnd is the last entry of a replica's log.
@@ -273,16 +274,16 @@ func (g *group) leaderless() bool {
 
 // lostMost reports whether those voters that are in the circle are no majority.
 func (n *Node) lostMost(g *group) bool {
-	return len(g.mem.voters()) > 0 && !g.mem.heldByMajority(g.mem.at(n.active))
+	return len(g.mem.Voters()) > 0 && !g.mem.Majority(g.mem.At(n.active))
 }
 
 // voterBoxes returns the boxes of the voters: of the half that is lost, while the
 // membership is joint.
 func (g *group) voterBoxes() []ident.BoxID {
-	ids := g.mem.voters()
+	ids := g.mem.Voters()
 	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.n.active(g.boxOf(id)) })
-	if g.mem.joint() && most(ids, left) {
-		ids = sortedReplicas(g.mem.conf.GetVotersOutgoing())
+	if g.mem.Joint() && member.Most(ids, left) {
+		ids = g.mem.Outgoing()
 	}
 	var boxes []ident.BoxID
 	for _, id := range ids {

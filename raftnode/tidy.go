@@ -39,7 +39,7 @@ func (n *Node) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.Write
 		if !rep.leads() || !rep.untidy() || rep.apart() || rep.failure() != nil || n.cfg.Log.Full() || n.Space(shard).level() < catalog.Level {
 			continue
 		}
-		if era := rep.members.Load().era; id.IsZero() || !ofEra(id.Inc, era) {
+		if era := rep.members.Load().Era; id.IsZero() || !ofEra(id.Inc, era) {
 			id = catalog.WriteID{Box: n.cfg.Box, Inc: newIncarnation(era)}
 		}
 		id.Seq++

@@ -15,6 +15,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
 	"redhen/raftnode/transport"
 )
 
@@ -88,8 +89,9 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 		}
 	}
 	var all answers
+	// mutant: go on without asking after a lost log
 	for _, box := range n.sortedByRTT(n.everybody()) {
-		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Era: rep.members.Load().era})
+		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Era: rep.members.Load().Era})
 		switch {
 		case err != nil:
 			all.missing = err
@@ -147,7 +149,7 @@ func (n *Node) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vo
 
 // takePlace has a box vouch for the replica, and fetches the state to go on with.
 func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (place, error) {
-	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Most: true, Term: term, Era: rep.members.Load().era})
+	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Most: true, Term: term, Era: rep.members.Load().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for it now", box.Short())
 	}
@@ -208,15 +210,15 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 		return reply
 	}
 	now := all[0]
-	known := len(now.boxes) == 0 || slices.ContainsFunc(all, func(m members) bool { return m.has(q.Replica) })
-	switch others := !slices.ContainsFunc(all, func(m members) bool { return !m.decidesWithout(q.Replica) }); {
-	case now.has(q.Replica) && now.boxes[q.Replica] != from: // it asks for another box's
-	case !known && q.Era > now.era: // the one here is of an era that is over
+	known := len(now.Boxes) == 0 || slices.ContainsFunc(all, func(m member.Set) bool { return m.Has(q.Replica) })
+	switch others := !slices.ContainsFunc(all, func(m member.Set) bool { return !m.DecidesWithout(q.Replica) }); {
+	case now.Has(q.Replica) && now.Boxes[q.Replica] != from: // it asks for another box's
+	case !known && q.Era > now.Era: // the one here is of an era that is over
 		return vouchReply{}
-	case others && now.isVoter(r.id) && !r.apart():
+	case others && now.IsVoter(r.id) && !r.apart():
 		reply.Stand = standOthers
-	case !known && (q.Most || q.Era < now.era): // what is here may not follow from what is there
-	case len(all) == 1 && now.pair(r.id, q.Replica):
+	case !known && (q.Most || q.Era < now.Era): // what is here may not follow from what is there
+	case len(all) == 1 && now.Pair(r.id, q.Replica):
 		reply.Stand = standPair
 	default:
 		reply.Stand = standPerhaps
@@ -225,33 +227,18 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 }
 
 // memberships returns the membership that is in force, and those that the rest of the log leads to.
-func (r *replica) memberships() ([]members, error) {
-	all := []members{*r.members.Load()}
+func (r *replica) memberships() ([]member.Set, error) {
+	all := []member.Set{*r.members.Load()}
 	err := r.tail(func(e *pb.Entry) error {
-		cc, err := confChange(e)
+		cc, err := member.ChangeOf(e)
 		if err != nil || cc == nil {
 			return err
 		}
-		next, err := all[len(all)-1].after(cc, e.GetIndex())
+		next, err := all[len(all)-1].After(cc, e.GetIndex())
 		all = append(all, next)
 		return err
 	})
 	return all, err
-}
-
-// decidesWithout reports whether the other voters are a majority.
-func (m members) decidesWithout(id ident.ReplicaID) bool {
-	return m.heldByMajority(slices.DeleteFunc(m.notAt(""), func(o ident.ReplicaID) bool { return o == id }))
-}
-
-// pair reports whether nothing can be decided without both.
-func (m members) pair(a, b ident.ReplicaID) bool {
-	for _, half := range [][]uint64{m.conf.GetVoters(), m.conf.GetVotersOutgoing()} {
-		if len(half) == 2 && slices.Contains(half, uint64(a)) && slices.Contains(half, uint64(b)) {
-			return true
-		}
-	}
-	return false
 }
 
 // vouch moves the group here to a later term, and offers the state with all that its log has.

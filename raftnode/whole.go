@@ -20,13 +20,13 @@ func (n *Node) owesChunks(box ident.BoxID, shard ident.ShardID) bool {
 	case box == n.cfg.Box:
 		return g.rep.debt.owes()
 	}
-	return !g.whole[g.mem.replicaOf(box)].whole()
+	return !g.whole[g.mem.ReplicaOf(box)].whole()
 }
 
 // askWhole asks the replicas that are not known to be whole and alike; of a shard that is
 // so everywhere there is nothing to ask.
 func (g *group) askWhole() {
-	for id, box := range g.mem.boxes {
+	for id, box := range g.mem.Boxes {
 		w, sending := g.whole[id], !g.sending[id].IsZero()
 		known := g.shard == ident.CircleShard || w.whole() && w.applied+matchSlack >= appliedIndex(g.rep.state) && g.brake.target == nil
 		if id == g.id || !g.n.beats.alive(box) || known && !sending && !g.toCompare(id) {
@@ -76,7 +76,7 @@ func (g *group) hearWhole(t tellWhole) {
 // forgetWhole is told of a box that began anew: it must say again what it has.
 func (n *Node) forgetWhole(box ident.BoxID) {
 	for _, g := range n.groups {
-		delete(g.whole, g.mem.replicaOf(box))
-		delete(g.like, g.mem.replicaOf(box))
+		delete(g.whole, g.mem.ReplicaOf(box))
+		delete(g.like, g.mem.ReplicaOf(box))
 	}
 }

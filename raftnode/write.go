@@ -14,6 +14,7 @@ import (
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/transport"
 )
@@ -63,7 +64,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if s.n.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
 	}
-	if insist > 1 && (s.apart() || s.membership().keptIn(s.n.houseOf) < insist) {
+	if insist > 1 && (s.apart() || s.membership().KeptIn(s.n.houseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
 	p, err := s.accept(author, op, insist > 1 || s.n.care.uploads.passed(op.Content))
@@ -72,6 +73,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	}
 	s.n.care.uploads.named(op.Content)
 	s.n.spawn(func(life context.Context) { s.send(life, p) })
+	// mutant: acknowledge before the second house
 	return s.answer(ctx, p, insist)
 }
 
@@ -503,30 +505,31 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	}
 	last := ErrApart
 	var holders []ident.ReplicaID
+	// mutant: the name before the bytes
 	if s.n.hasAll(hs) { // of a copy, this box may owe them
-		holders = m.replicasOf(s.n.cfg.Box)
+		holders = m.ReplicasOf(s.n.cfg.Box)
 	} else {
 		last = fmt.Errorf("%w: %w", ErrApart, chunk.ErrMissing)
 	}
 	to := s.pushOrder(m)
 	var sending []ident.ReplicaID
 	results := make(chan pushed, len(to))
-	for !m.heldByMajority(holders) {
-		for len(to) > 0 && (c.Size <= pushToAll || !m.heldByMajority(slices.Concat(holders, sending))) {
+	for !m.Majority(holders) {
+		for len(to) > 0 && (c.Size <= pushToAll || !m.Majority(slices.Concat(holders, sending))) {
 			box := to[0]
-			to, sending = to[1:], append(sending, m.replicasOf(box)...)
+			to, sending = to[1:], append(sending, m.ReplicasOf(box)...)
 			s.n.spawn(func(context.Context) { results <- pushed{box, s.n.exchange.PushFrom(ctx, box, hs, s.get)} })
 		}
 		if len(sending) == 0 {
 			if len(holders) > 0 && !s.n.lacksRoomFor(*c) { // at the next try this box may be the one that is missing
-				_ = s.n.bring(ctx, s.n.sources(s.id, boxesOf(&m, holders)), hs)
+				_ = s.n.bring(ctx, s.n.sources(s.id, m.BoxesOf(holders)), hs)
 			}
 			return nil, last
 		}
 		p := <-results
-		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.boxes[id] == p.box })
+		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.Boxes[id] == p.box })
 		if p.err == nil {
-			holders = append(holders, m.replicasOf(p.box)...)
+			holders = append(holders, m.ReplicasOf(p.box)...)
 		} else if !errors.Is(last, exchange.ErrFull) { // that can be helped
 			last = fmt.Errorf("%w: %w", ErrApart, p.err)
 		}
@@ -547,10 +550,10 @@ func (n *Node) ownSpace(id ident.ShardID) (own bool) {
 }
 
 // pushOrder returns the other boxes with a vote, the nearest first.
-func (s *Space) pushOrder(m members) []ident.BoxID {
+func (s *Space) pushOrder(m member.Set) []ident.BoxID {
 	var boxes []ident.BoxID
-	for id, box := range m.boxes {
-		if box != s.n.cfg.Box && m.votes(id) {
+	for id, box := range m.Boxes {
+		if box != s.n.cfg.Box && m.Votes(id) {
 			boxes = append(boxes, box)
 		}
 	}
@@ -558,38 +561,22 @@ func (s *Space) pushOrder(m members) []ident.BoxID {
 	return s.n.sortedByRTT(slices.Compact(boxes))
 }
 
-// replicasOf returns the replicas that a box has: two while one follows another there.
-func (m members) replicasOf(box ident.BoxID) (ids []ident.ReplicaID) {
-	for id, b := range m.boxes {
-		if b == box {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // membership is what this box knows of the space's replicas: from its own
 // replica, else from the placement.
-func (s *Space) membership() members {
+func (s *Space) membership() member.Set {
 	if rep := s.here(); rep != nil {
 		return *rep.members.Load()
 	}
-	m := noMembers()
+	m := member.None()
 	_ = s.n.Directory(func(v directory.View) error { // without a circle there are none
 		p, _ := v.Placement(s.id)
 		for _, r := range p.Replicas {
-			m.boxes[r.ID] = r.Box
+			m.Boxes[r.ID] = r.Box
 			if r.Role == placement.Voter {
-				m.conf.Voters = append(m.conf.Voters, uint64(r.ID))
+				m.Conf.Voters = append(m.Conf.Voters, uint64(r.ID))
 			}
 		}
 		return nil
 	})
 	return m
-}
-
-// votes reports whether the replica is a voter of either half.
-func (m members) votes(id ident.ReplicaID) bool {
-	return m.isVoter(id) || slices.Contains(m.conf.GetVotersOutgoing(), uint64(id))
 }

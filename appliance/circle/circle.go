@@ -159,7 +159,10 @@ func (c *Circle) Found(ctx context.Context, name string, place Place, keeper Per
 func (c *Circle) Lacks() bool { return c.belonged.Load() && !c.Claimed() }
 
 // taken reports whether this box may neither begin a circle nor enter one.
-func (c *Circle) taken() bool { return c.belonged.Load() || c.entered.Load() || c.Claimed() }
+func (c *Circle) taken() bool {
+	// mutant: let a box without records be claimed
+	return c.belonged.Load() || c.entered.Load() || c.Claimed()
+}
 
 // Claimed reports whether the records here say that this box is in a circle. Where they do not, it may
 // still be no new one: see Lacks.

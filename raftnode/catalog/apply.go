@@ -23,9 +23,11 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 		return Outcome{Status: Stale, Index: index}, nil
 	}
 	before, again := t.Outcome(w.ID)
+	// mutant: forget dedup
 	if again && !(before.Status.Refused() && w.Binding()) {
 		return before, nil
 	}
+	// mutant: dedup by highest sequence
 	for _, id := range w.After {
 		if !t.Decided(id) {
 			return Outcome{Status: Unresolved, Index: index}, nil
@@ -127,6 +129,7 @@ func (t *txn) decidedBetween(first, end WriteID) (keys [][]byte, reached uint64)
 		}
 		keys, next = append(keys, slices.Clone(k)), seq+1
 	}
+	// mutant: a floor above what a branch has
 	if t.old() {
 		return keys, end.Seq
 	}

@@ -67,6 +67,7 @@ func (t *txn) answered() bool {
 
 // unseenIn reports whether a directory has got something of which the author, who was apart, could not know.
 func (t *txn) unseenIn(e Entry) bool {
+	// mutant: a folder takes the unseen along
 	return t.answered() && t.op.Saw != 0 && t.arrived(e.Node, t.w.ID.Box) > t.op.Saw
 }
 

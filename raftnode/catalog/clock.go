@@ -45,6 +45,7 @@ func (c Clock) Now(reckoned, date int64) int64 {
 	if reckoned != 0 {
 		passed = min(reckoned-c.Time, max(passed, maxLate))
 	} else if date-c.Date > Keep { // more likely one of the two walls was wrong
+		// mutant: a start believes any wall
 		passed = 0
 	}
 	return c.Time + max(passed, 0)

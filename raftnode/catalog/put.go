@@ -25,6 +25,8 @@ func (t *txn) put() Outcome {
 	case t.op.Record:
 		return t.putNew() // it was removed, and another one may have its name by now
 	case e.Version != t.base && !same:
+		// mutant: base as a number
+		// mutant: overwrite the rival
 		return t.putBeside(e, at)
 	}
 	status := Done

@@ -245,6 +245,7 @@ func (s *Store) writeTemp(f *folder, b []byte) (name string, err error) {
 	if _, err = file.WriteAt(b, 0); err != nil {
 		return "", err
 	}
+	// mutant: skip the fsync of a chunk
 	return name, file.Sync()
 }
 

@@ -123,6 +123,7 @@ func (f *file) append(records []record) error {
 
 // seal says behind writes that they are synced. They are so without it: a disk that fails here refuses the next ones.
 func (f *file) seal(ws []catalog.Write) {
+	// mutant: a journal without seals
 	if len(ws) > 0 {
 		_ = f.put(appendReceipts(appendBatch(nil, batch{f.generation, f.number, f.synced, nil}), ws))
 	}
@@ -163,6 +164,7 @@ func (f *file) syncOnly(cs copies) error {
 	if f.stopped != nil || f.f == nil {
 		return f.stopped
 	}
+	// mutant: skip the fsync of the journal
 	if err := cs.Sync(); err != nil {
 		return f.stop(err)
 	}

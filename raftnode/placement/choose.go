@@ -125,6 +125,7 @@ func (p *planner) setRoles(s Space, rs []Replica) {
 	var voters []int
 	for _, i := range order {
 		house := p.boxes[rs[i].Box].House
+		// mutant: two voters in a house
 		if _, ok := byHouse[house]; !ok {
 			byHouse[house] = i
 			voters = append(voters, i)

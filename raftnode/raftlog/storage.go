@@ -75,6 +75,7 @@ func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 		return nil, conf, nil
 	}
 	h := s.hard
+	// mutant: lose the vote on restart
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, conf, nil
 }
 

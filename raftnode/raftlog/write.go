@@ -241,6 +241,7 @@ func (l *Log) put(s *segment, b *batch, synced position) error {
 	if _, err := s.file.WriteAt(b.buf, s.end); err != nil {
 		return err
 	}
+	// mutant: skip the fsync of the log
 	if err := s.file.Sync(); err != nil {
 		return err
 	}

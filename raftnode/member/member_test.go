@@ -1,4 +1,4 @@
-package raftnode
+package member
 
 import (
 	"strings"
@@ -12,12 +12,12 @@ import (
 )
 
 // membersOf makes a membership: "voters/outgoing" by numbers, replica n at box n.
-func membersOf(voters, outgoing, learners []uint64) members {
-	m := noMembers()
-	m.conf = &pb.ConfState{Voters: voters, VotersOutgoing: outgoing, Learners: learners}
+func membersOf(voters, outgoing, learners []uint64) Set {
+	m := None()
+	m.Conf = &pb.ConfState{Voters: voters, VotersOutgoing: outgoing, Learners: learners}
 	for _, ids := range [][]uint64{voters, outgoing, learners} {
 		for _, id := range ids {
-			m.boxes[ident.ReplicaID(id)] = boxOf(id)
+			m.Boxes[ident.ReplicaID(id)] = boxOf(id)
 		}
 	}
 	return m
@@ -46,7 +46,7 @@ func TestHeldByMajorityOfBothHalves(t *testing.T) {
 		{[]uint64{1, 2, 3, 4, 5}, nil, ids{1, 2}, false},
 	}
 	for _, tt := range tests {
-		if got := membersOf(tt.voters, tt.outgoing, nil).heldByMajority(tt.holders); got != tt.want {
+		if got := membersOf(tt.voters, tt.outgoing, nil).Majority(tt.holders); got != tt.want {
 			t.Errorf("voters %v, outgoing %v held by %v: got %v, want %v", tt.voters, tt.outgoing, tt.holders, got, tt.want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestKeptInCountsTheHousesOfTheWorstMajority(t *testing.T) {
 	}
 	for _, tt := range tests {
 		house := func(b ident.BoxID) ident.HouseID { return ident.HouseID(tt.houses[len(b)-1:][:1]) }
-		if got := membersOf(tt.voters, tt.outgoing, nil).keptIn(house); got != tt.want {
+		if got := membersOf(tt.voters, tt.outgoing, nil).KeptIn(house); got != tt.want {
 			t.Errorf("voters %v, outgoing %v in houses %s: got %d, want %d", tt.voters, tt.outgoing, tt.houses, got, tt.want)
 		}
 	}
@@ -84,27 +84,27 @@ func TestAMembershipChangesAsRaftsOwn(t *testing.T) {
 		if box != nil {
 			cc.Context = wire.MustMarshal(box)
 		}
-		next, err := m.after(cc, 10)
+		next, err := m.After(cc, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
 		m = next
 	}
 	step(map[ident.ReplicaID]ident.BoxID{2: boxOf(2)}, change(pb.ConfChangeAddLearnerNode, 2))
-	if m.isVoter(2) || !m.has(2) || m.replicaOf(boxOf(2)) != 2 {
+	if m.IsVoter(2) || !m.Has(2) || m.ReplicaOf(boxOf(2)) != 2 {
 		t.Errorf("after adding a learner: %v", m)
 	}
 	step(nil, change(pb.ConfChangeAddNode, 2))
 	step(map[ident.ReplicaID]ident.BoxID{3: boxOf(3)}, change(pb.ConfChangeAddLearnerNode, 3))
 	step(nil, change(pb.ConfChangeAddNode, 3), change(pb.ConfChangeRemoveNode, 1))
-	if !m.joint() || !m.isVoter(3) || !m.votes(1) || m.isVoter(1) {
-		t.Errorf("in the middle of a swap: %v", m.conf)
+	if !m.Joint() || !m.IsVoter(3) || !m.Votes(1) || m.IsVoter(1) {
+		t.Errorf("in the middle of a swap: %v", m.Conf)
 	}
 	step(nil)
-	if m.joint() || m.has(1) || m.boxes[1] != "" || len(m.voters()) != 2 {
+	if m.Joint() || m.Has(1) || m.Boxes[1] != "" || len(m.Voters()) != 2 {
 		t.Errorf("after the swap: %v", m)
 	}
-	if _, err := m.after(&pb.ConfChangeV2{Context: []byte{0xff}}, 11); err == nil {
+	if _, err := m.After(&pb.ConfChangeV2{Context: []byte{0xff}}, 11); err == nil {
 		t.Error("a context that is no map of boxes was taken")
 	}
 }
@@ -114,16 +114,20 @@ func TestMembersAreStoredTheSameEverywhere(t *testing.T) {
 	var hashes [2][32]byte
 	for i := range hashes {
 		layer := kv.NewLayer(kv.Empty{})
-		if err := m.write(layer); err != nil {
+		if err := m.Write(layer); err != nil {
 			t.Fatal(err)
 		}
 		hashes[i] = kv.Hash(layer)
-		back, err := readMembers(layer)
-		if err != nil || back.String() != m.String() || !back.joint() {
+		back, err := Read(layer)
+		if err != nil || back.String() != m.String() || !back.Joint() {
 			t.Errorf("read back: %v, %v; want %v", back, err, m)
 		}
 	}
 	if hashes[0] != hashes[1] {
 		t.Error("one membership has two encodings")
 	}
+}
+
+func change(t pb.ConfChangeType, id ident.ReplicaID) *pb.ConfChangeSingle {
+	return &pb.ConfChangeSingle{Type: t.Enum(), NodeId: new(uint64(id))}
 }
