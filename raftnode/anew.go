@@ -9,14 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
-
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
 	"redhen/raftnode/placement"
-	"redhen/raftnode/raftlog"
 )
 
 // A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
@@ -35,7 +31,7 @@ type place struct {
 // alone knew of this box's own writes is put into the journal first.
 func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
-		err := n.keepOwn(rep.shard)
+		err := n.keepOwn(rep.Shard)
 		var p place
 		if err == nil {
 			p, err = n.findPlace(ctx, rep)
@@ -43,7 +39,7 @@ func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 		if errors.Is(err, errNotNeeded) {
 			p = place{}
 			if p.id, err = n.newNumber(ctx, rep); err == nil {
-				err = n.seeNewest(ctx, rep.shard)
+				err = n.seeNewest(ctx, rep.Shard)
 			}
 		}
 		if errors.Is(err, errOldEra) {
@@ -55,7 +51,7 @@ func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 			n.mail.put(func() { n.begunAnew(rep, p) })
 			return
 		}
-		n.log.Info("cannot begin anew yet", "shard", rep.shard, "err", err)
+		n.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(debtRetry):
@@ -90,7 +86,7 @@ func (n *Node) seeNewest(ctx context.Context, shard ident.ShardID) error {
 func (n *Node) logGone(g *group) {
 	rep := g.rep
 	rep.fail(ErrLogLost)
-	if err := rep.noteLost(); err != nil {
+	if err := rep.NoteLost(); err != nil {
 		n.trouble(g.shard, err)
 	}
 	n.reopen(rep)
@@ -101,8 +97,8 @@ func (n *Node) begunAnew(rep *replica, p place) {
 	if rep.in() != logless {
 		return // it has a place already
 	}
-	if err := inOrder(n.anewSteps(rep, p)); err != nil {
-		n.trouble(rep.shard, err)
+	if err := disk.InOrder(n.anewSteps(rep, p)); err != nil {
+		n.trouble(rep.Shard, err)
 		return
 	}
 	n.hasPlace(rep, p)
@@ -110,33 +106,20 @@ func (n *Node) begunAnew(rep *replica, p place) {
 }
 
 func (n *Node) hasPlace(rep *replica, p place) {
-	n.log.Info("replica begins anew", "shard", rep.shard, "replica", p.id, "alone", p.alone)
+	n.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.id, "alone", p.alone)
 	m := mends{logs: 1}
 	if p.alone {
 		m.salvaged = 1
 	}
-	n.mended(rep.shard, m)
+	n.mended(rep.Shard, m)
 }
 
 // anewSteps can be done again after any of them.
 func (n *Node) anewSteps(r *replica, p place) (steps []func() error) {
 	if p.state != "" {
-		steps = append(steps, func() error { return r.state.Replace(p.state) })
+		steps = append(steps, func() error { return r.State.Replace(p.state) })
 	}
-	return append(steps, n.movingSteps(r, p.id, p.term)...)
-}
-
-// restartLog empties a shard's log, but for the term up to which the replica takes part in nothing.
-func (n *Node) restartLog(shard ident.ShardID, term uint64) error {
-	if term == 0 {
-		return n.forgetLog(shard)
-	}
-	done := make(chan error, 1)
-	n.cfg.Log.Submit(raftlog.Write{
-		Shard: shard, Forget: true, HardState: &pb.HardState{Term: proto.Uint64(term), Vote: proto.Uint64(raft.None), Commit: proto.Uint64(0)},
-		Done: func(err error) { done <- err },
-	})
-	return <-done
+	return append(steps, r.Renumber(p.id, p.term)...)
 }
 
 // later returns a term that nobody can have reached who has heard of none above the given one.
@@ -151,20 +134,20 @@ var (
 // newNumber has the circle count this box's replica under a new number. A state of an old era gets none in a later
 // one: it may have what nobody else has, and would be taken for theirs. That of the circle's shard waits until it is let in (Rejoin).
 func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
-	p, err := n.askPlacement(ctx, rep.shard)
+	p, err := n.askPlacement(ctx, rep.Shard)
 	switch here := numberOf(p, n.cfg.Box); {
 	case err != nil:
 		return 0, err
-	case rep.shard != ident.CircleShard && rep.isBefore(p.Era):
+	case rep.Shard != ident.CircleShard && rep.isBefore(p.Era):
 		return 0, errOldEra
-	case rep.shard == ident.CircleShard && (here == 0 || rep.isBefore(p.Era)):
+	case rep.Shard == ident.CircleShard && (here == 0 || rep.isBefore(p.Era)):
 		return 0, errNotCounted
 	}
-	next := max(p.Next, rep.id+1)
+	next := max(p.Next, rep.ID+1)
 	for i, r := range p.Replicas {
 		switch {
 		case r.Box != n.cfg.Box:
-		case r.ID != rep.id:
+		case r.ID != rep.ID:
 			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (behind.go)
 		default:
 			p.Replicas[i].ID = next
@@ -173,7 +156,7 @@ func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, er
 	try, end := context.WithTimeout(ctx, offerFor)
 	defer end()
 	out, err := n.Command(try, directory.Command{SetPlacement: &directory.SetPlacement{
-		Shard: rep.shard, If: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), byNumber), Next: next + 1,
+		Shard: rep.Shard, If: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), byNumber), Next: next + 1,
 	}})
 	if err == nil && out.Code != directory.Done {
 		err = fmt.Errorf("new number refused: %s", out.Code)

@@ -8,6 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
@@ -19,7 +20,7 @@ import (
 
 // isBefore reports whether the state here is of an earlier era. A replica that waits for its first state is of none.
 func (r *replica) isBefore(era uint64) bool {
-	m := r.members.Load()
+	m := r.Members()
 	return len(m.Boxes) > 0 && m.Era < era
 }
 
@@ -45,7 +46,7 @@ func (n *Node) leaveEra(g *group) {
 // leaveLost does the same with a replica whose log is lost: nobody of its era can give it a place any more. Its state
 // has all that is left of what it decided; it serves readers until a state of the new era is here.
 func (n *Node) leaveLost(ctx context.Context, rep *replica) error {
-	if !rep.isBefore(n.placedEra(rep.shard)) {
+	if !rep.isBefore(n.placedEra(rep.Shard)) {
 		return errors.New("the circle's news is not here yet") // by what is here, the replica would be begun again
 	}
 	if err := n.fetchEra(ctx, rep); err != nil {
@@ -67,12 +68,12 @@ func (n *Node) placedEra(shard ident.ShardID) (era uint64) {
 
 // fetchEra brings a copy of a state that is in a later era than the replica here.
 func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
-	err := n.fetchCopy(ctx, rep.shard, n.holders(rep.shard), 0)
+	err := n.fetchCopy(ctx, rep.Shard, n.holders(rep.Shard), 0)
 	if err == nil {
-		err = n.withTheirs(rep.shard, func(theirs *kv.Store) error {
+		err = n.withTheirs(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
 				m, err := member.Read(r)
-				if err == nil && m.Era <= rep.members.Load().Era {
+				if err == nil && m.Era <= rep.Members().Era {
 					err = errors.New("it has not heard of the new era")
 				}
 				return err
@@ -80,7 +81,7 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 		})
 	}
 	if err != nil {
-		n.log.Info("cannot compare yet", "shard", rep.shard, "err", err)
+		n.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
 	}
 	return err
 }
@@ -92,8 +93,8 @@ func (n *Node) finishEra(rep *replica) {
 		return
 	}
 	n.endGroup(rep)
-	n.endWork(rep, func() error { return n.lastWords(rep, rep.id) }, func(err error) {
-		if n.replica(rep.shard) != rep {
+	n.endWork(rep, func() error { return n.lastWords(rep, rep.ID) }, func(err error) {
+		if n.replica(rep.Shard) != rep {
 			return // its space was removed meanwhile
 		}
 		if err != nil { // the disk is full, perhaps
@@ -101,7 +102,7 @@ func (n *Node) finishEra(rep *replica) {
 			return
 		}
 		if err := n.putAside(rep); err != nil {
-			n.stopWith(fmt.Errorf("put the old era of shard %s aside: %w", rep.shard, err))
+			n.stopWith(fmt.Errorf("put the old era of shard %s aside: %w", rep.Shard, err))
 		}
 	})
 }
@@ -109,24 +110,24 @@ func (n *Node) finishEra(rep *replica) {
 // tryAgain has a replica go on that could not be brought to its end, after a while: then that is tried
 // again. Readers here miss nothing meanwhile. On the loop.
 func (n *Node) tryAgain(rep *replica, why error) {
-	n.trouble(rep.shard, why)
+	n.trouble(rep.Shard, why)
 	time.AfterFunc(debtRetry, func() {
 		n.mail.put(func() {
-			if err := rep.state.Close(); err != nil {
-				n.trouble(rep.shard, err)
+			if err := rep.State.Close(); err != nil {
+				n.trouble(rep.Shard, err)
 			}
-			n.replaceReplica(rep, rep.id)
+			n.replaceReplica(rep, rep.ID)
 		})
 	})
 }
 
 // keepDifferences puts into the journal what the state of a replica has and theirs has not.
 func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.Store) error {
-	s := n.Space(rep.shard)
+	s := n.Space(rep.Shard)
 	hand := n.hand(branch, n.namesHere())
 	known := s.waiting() // and what is brought now: it may be decided before all is compared
 	for {
-		ws, err := n.differences(rep.state, theirs, hand, known)
+		ws, err := n.differences(rep.State, theirs, hand, known)
 		if err != nil || len(ws) == 0 {
 			return err
 		}
@@ -141,22 +142,22 @@ func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.
 
 // putAside makes the state of a replica that has ended a branch, and has the circle's wish followed; on the loop.
 func (n *Node) putAside(rep *replica) error {
-	path := branchPath(rep)
-	if err := errors.Join(n.useNumber(rep.shard, rep.id), rep.state.Close()); err != nil {
+	path := rep.BranchPath()
+	if err := errors.Join(n.folder.Use(rep.Shard, rep.ID), rep.State.Close()); err != nil {
 		return err
 	}
-	if err := errors.Join(onefile.Remove(rep.secondPath()), onefile.Rename(rep.path, path), onefile.Remove(rep.lostPath())); err != nil {
+	if err := errors.Join(onefile.Remove(rep.Path+statedir.DotSecond), onefile.Rename(rep.Path, path), onefile.Remove(rep.Path+statedir.DotLost)); err != nil {
 		return err
 	}
-	n.log.Info("old era put aside", "shard", rep.shard, "replica", rep.id)
+	n.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
 	n.mu.Lock()
-	delete(n.replicas, rep.shard)
+	delete(n.replicas, rep.Shard)
 	n.mu.Unlock()
-	n.cfg.Log.Forget(rep.shard)
+	n.cfg.Log.Forget(rep.Shard)
 	rep.enter(ended)
 	n.spawn(func(context.Context) {
 		if err := n.openBranch(path); err != nil {
-			n.trouble(rep.shard, err)
+			n.trouble(rep.Shard, err)
 		}
 	})
 	n.followCircle()

@@ -7,15 +7,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/entry"
 )
 
 // A replica whose log ends before its count (forgot.go) is behind: it stands in no election, and votes only
 // for a log that reaches the count. What was committed with its word is then in the log of every leader, as ever.
 
 // missed returns the count that the log here has yet to reach; false when there is none.
-func (r *replica) missed() (Position, bool) {
-	f, ok := r.n.tallies.forgotten(r.shard, r.id)
-	return f.Had, ok && !f.unawaited && !Position(r.logEnd()).Reaches(f.Had)
+func (r *replica) missed() (entry.Position, bool) {
+	f, ok := r.n.tallies.forgotten(r.Shard, r.ID)
+	return f.Had, ok && !f.unawaited && !r.LogEnd().Reaches(f.Had)
 }
 
 func (r *replica) behind() bool {
@@ -37,7 +38,7 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 	had, behind := g.rep.missed()
 	asks := m.GetType() == pb.MsgPreVote || m.GetType() == pb.MsgVote
 	// mutant: vote below the count
-	return !behind || asks && Position{m.GetLogTerm(), m.GetIndex()}.Reaches(had) || !asks && m.GetReject()
+	return !behind || asks && entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}.Reaches(had) || !asks && m.GetReject()
 }
 
 // leadsUnasked reports whether the group, which needed no vote, has yet to hear from a box whether its card is old.
@@ -84,8 +85,8 @@ func (n *Node) watchBehind(ctx context.Context) {
 				continue
 			}
 			if mayLead, kept := n.whoReaches(ctx, rep, had); !mayLead {
-				n.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.shard, "index", had.Index, "lost", !kept)
-				n.tallies.giveUp(rep.shard, rep.id, !kept)
+				n.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", had.Index, "lost", !kept)
+				n.tallies.giveUp(rep.Shard, rep.ID, !kept)
 			}
 		}
 	}
@@ -93,14 +94,14 @@ func (n *Node) watchBehind(ctx context.Context) {
 
 // whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: one that waits
 // to be healed has as much, and may be waiting for a leader itself.
-func (n *Node) whoReaches(ctx context.Context, rep *replica, had Position) (mayLead, kept bool) {
-	holders, m := n.keepersOf(rep.shard), rep.members.Load()
+func (n *Node) whoReaches(ctx context.Context, rep *replica, had entry.Position) (mayLead, kept bool) {
+	holders, m := n.keepersOf(rep.Shard), rep.Members()
 	for _, box := range n.others() {
 		if m.ReplicaOf(box) == 0 && !slices.Contains(holders, box) {
 			continue
 		}
-		r, err := n.askLog(ctx, box, rep.shard)
-		reaches := Position(r.End).Reaches(had)
+		r, err := n.askLog(ctx, box, rep.Shard)
+		reaches := r.End.Reaches(had)
 		if err != nil || reaches && r.Have {
 			return true, true
 		}

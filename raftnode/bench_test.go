@@ -2,19 +2,21 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/raftlog"
+	"redhen/raftnode/transport"
 )
 
 // waitingSpace is a space here with n writes that wait for other houses, each kept
@@ -31,21 +33,24 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 			tb.Fatal(err)
 		}
 	}
-	node := &Node{
-		cfg: Config{Box: key.BoxID(), Dir: dir, Now: time.Now, FS: vfs.OS{}}, log: slog.New(slog.DiscardHandler), boot: 7,
-		replicas: map[ident.ShardID]*replica{}, spaces: map[ident.ShardID]*Space{},
-	}
-	node.life, node.end = context.WithCancel(context.Background())
-	tb.Cleanup(node.end)
-	rep := &replica{n: node, shard: 5, id: 1, change: make(chan struct{})}
-	rep.members.Store(&member.Set{Conf: &pb.ConfState{Voters: []uint64{1}}, Boxes: map[ident.ReplicaID]ident.BoxID{1: key.BoxID()}})
-	if rep.state, err = kv.Open(dir + "/shards/5.db"); err != nil {
+	chunks, err := chunk.Open(chunk.Config{Dir: dir + "/chunks"})
+	log, err2 := raftlog.Open(raftlog.Config{Dir: dir + "/raftlog", SegmentBytes: 64 << 10})
+	mesh := transport.NewMesh(1)
+	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, Log: log, Chunks: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
+	if err := errors.Join(err, err2, err3); err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { rep.state.Close() })
-	if err := rep.state.Apply(1, 1, func(kv.Writer) error { return nil }); err != nil {
+	var running sync.WaitGroup
+	running.Go(func() { log.Run(node.life) })
+	tb.Cleanup(func() { node.end(); running.Wait() })
+	rep, err := openReplica(node, 5, 1)
+	if err == nil {
+		err = rep.Begin(member.Only(1, key.BoxID(), 0))
+	}
+	if err != nil {
 		tb.Fatal(err)
 	}
+	tb.Cleanup(func() { rep.State.Close(); chunks.Close(); mesh.Close() })
 	s := node.Space(5)
 	tb.Cleanup(s.close)
 	for i := range n {
@@ -109,7 +114,7 @@ func BenchmarkReadWhileKeeping(b *testing.B) {
 			default:
 			}
 			p := addWaiting(b, s, i)
-			s.settled(context.Background(), p, result{})
+			s.settled(context.Background(), p, entry.Result{})
 		}
 	}()
 	var worst time.Duration

@@ -15,6 +15,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
@@ -38,16 +39,9 @@ type branch struct {
 	next  time.Time // a state to compare with is fetched then, where this box holds none
 }
 
-// branchPath is where the state of a replica stays that was put aside.
-func branchPath(r *replica) string { return r.n.branchPath(r.shard, r.id) }
-
-func (n *Node) branchPath(shard ident.ShardID, id ident.ReplicaID) string {
-	return strings.TrimSuffix(n.statePath(shard, id), statedir.DotDB) + statedir.DotBranch
-}
-
 // openBranches finds the branches on disk, and those that are kept aside.
 func (n *Node) openBranches() error {
-	shards := filepath.Join(n.cfg.Dir, statedir.Shards)
+	shards := n.folder.Dir
 	aside, err := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch+statedir.DotDamaged+"*"))
 	files, err2 := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch))
 	if err := errors.Join(err, err2); err != nil {
@@ -66,14 +60,15 @@ func (n *Node) openBranches() error {
 
 // openBranch has a branch brought home. One that is damaged is kept aside, as a journal is: what it had may be known to nobody.
 func (n *Node) openBranch(path string) error {
-	shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
+	shard, id, ok := disk.ParseName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
 	if !ok || slices.ContainsFunc(n.unmerged(), func(b *branch) bool { return b.path == path }) {
 		return nil
 	}
 	state, err := kv.Open(path)
 	if errors.Is(err, kv.ErrDamaged) {
 		n.log.Error("branch damaged", "shard", shard, "err", err)
-		aside, err := setAside(path, n.now())
+		aside := statedir.AsideName(path, n.now())
+		err := onefile.Rename(path, aside)
 		if err == nil {
 			n.branchDamaged(aside)
 		}
@@ -91,7 +86,7 @@ func (n *Node) openBranch(path string) error {
 // branchDamaged remembers a branch that is kept aside.
 func (n *Node) branchDamaged(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.DotBranch)
-	if shard, _, ok := parseStateName(name + statedir.DotDB); ok {
+	if shard, _, ok := disk.ParseName(name + statedir.DotDB); ok {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.damaged = append(n.damaged, DamagedJournal{Space: shard, File: filepath.Base(path), branch: true})
@@ -144,8 +139,8 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 	switch {
 	case n.removed(b.shard):
 		return true, nil
-	case rep != nil && rep.failure() == nil && appliedIndex(rep.state) > 0:
-		return n.compare(b, rep.state)
+	case rep != nil && rep.failure() == nil && rep.Applied() > 0:
+		return n.compare(b, rep.State)
 	case rep != nil || n.placedHere(b.shard):
 		return false, errNoReplica
 	case n.now().Before(b.next) || len(n.Space(b.shard).waiting()) > 0:

@@ -57,11 +57,11 @@ func (d *debt) brokenFiles(alone bool) []string {
 		b.paths, b.unpaid = nil, nil
 		return nil
 	}
-	begun, applied := time.Now(), appliedIndex(d.rep.state)
+	begun, applied := time.Now(), d.rep.Applied()
 	if begun.Before(b.rest) || applied == b.applied && maps.Equal(unpaid, b.unpaid) {
 		return b.paths
 	}
-	_ = d.rep.state.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
+	_ = d.rep.State.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
 		b.paths, b.unpaid, b.applied = catalog.View{Reader: r}.FilesWith(unpaid), unpaid, applied
 		return nil
 	})

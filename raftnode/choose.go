@@ -97,7 +97,7 @@ func (n *Node) removedBy(author ident.AccountID, limit int) (rows []leaving, err
 		if err != nil || rep == nil || space.Owner != author || len(space.Members) > 0 {
 			continue
 		}
-		err = rep.state.View(func(rd kv.Reader) error {
+		err = rep.State.View(func(rd kv.Reader) error {
 			for _, p := range (catalog.View{Reader: rd}).Pieces(limit) {
 				rows = append(rows, leaving{space.ID, p.Mark, p.Name, p.Time})
 			}
@@ -111,7 +111,7 @@ func (n *Node) removedBy(author ident.AccountID, limit int) (rows []leaving, err
 // thing returns what ends with a node, and shows each of its contents.
 func (r *replica) thing(ctx context.Context, node catalog.NodeID, see func(manifest.Content)) (t garbage.Thing, err error) {
 	var chunked []manifest.Content // walked later: a look at the state should be short
-	err = r.state.View(func(rd kv.Reader) error {
+	err = r.State.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Under(node) {
 			if see(c); len(c.Chunks) > 0 {
 				chunked = append(chunked, c)

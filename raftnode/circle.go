@@ -2,11 +2,9 @@ package raftnode
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,7 +17,6 @@ import (
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
-	"redhen/raftnode/raftlog"
 )
 
 // ErrNoCircle says that this box belongs to no circle yet.
@@ -54,14 +51,14 @@ func (n *Node) Recall(ctx context.Context) error {
 	if rep == nil || rep.standIn != nil {
 		return nil
 	}
-	last, err := rep.log.LastIndex()
+	last, err := rep.Log.LastIndex()
 	if err != nil {
 		return err
 	}
 	look := time.NewTicker(recallEvery)
 	defer look.Stop()
 	for {
-		if applied, _ := rep.state.Applied(); applied >= last {
+		if applied, _ := rep.State.Applied(); applied >= last {
 			return nil
 		}
 		select {
@@ -108,7 +105,7 @@ func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID
 // dropUnborn gives up a replica that never got a state, because the circle now
 // counts this box under another number.
 func (n *Node) dropUnborn(shard ident.ShardID, id ident.ReplicaID) {
-	if g := n.groups[shard]; g != nil && g.id < id && appliedIndex(g.rep.state) == 0 {
+	if g := n.groups[shard]; g != nil && g.id < id && g.rep.Applied() == 0 {
 		n.giveUp(g)
 	}
 }
@@ -134,13 +131,13 @@ func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *member.Set
 	if n.cfg.Log.Full() { // to begin is to wait for the log, and the loop must not
 		return fmt.Errorf("shard %s: %w", shard, chunk.ErrFull)
 	}
-	if id <= n.usedNumber(shard) {
+	if id <= n.folder.Used(shard) {
 		return n.createAgain(shard, id)
 	}
-	if err := n.forgetLog(shard); err != nil { // what a replica given up earlier may have left
+	if err := n.folder.ForgetLog(shard); err != nil { // what a replica given up earlier may have left
 		return err
 	}
-	if err := onefile.Remove(n.statePath(shard, id) + statedir.DotSecond); err != nil {
+	if err := onefile.Remove(n.folder.Replica(shard, id).Path + statedir.DotSecond); err != nil {
 		return err
 	}
 	rep, err := openReplica(n, shard, id)
@@ -148,13 +145,13 @@ func (n *Node) create(shard ident.ShardID, id ident.ReplicaID, first *member.Set
 		return err
 	}
 	if first != nil {
-		err = rep.bootstrap(*first)
+		err = rep.Begin(*first)
 	}
 	if err == nil {
-		err = n.useNumber(shard, id)
+		err = n.folder.Use(shard, id)
 	}
 	if err != nil {
-		return errors.Join(err, rep.state.Close())
+		return errors.Join(err, rep.State.Close())
 	}
 	return n.hold(rep)
 }
@@ -167,10 +164,10 @@ func (n *Node) createAgain(shard ident.ShardID, id ident.ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	if !rep.in().waits() && appliedIndex(rep.state) == 0 {
+	if !rep.in().waits() && rep.Applied() == 0 {
 		rep.enter(logless)
-		if err := rep.noteLost(); err != nil {
-			return errors.Join(err, rep.state.Close())
+		if err := rep.NoteLost(); err != nil {
+			return errors.Join(err, rep.State.Close())
 		}
 	}
 	return n.hold(rep)
@@ -179,16 +176,16 @@ func (n *Node) createAgain(shard ident.ShardID, id ident.ReplicaID) error {
 // hold counts a replica among those of this box, and drives it.
 func (n *Node) hold(rep *replica) error {
 	n.mu.Lock()
-	n.replicas[rep.shard] = rep
+	n.replicas[rep.Shard] = rep
 	n.mu.Unlock()
-	n.log.Info("replica begins", "shard", rep.shard, "replica", rep.id)
+	n.log.Info("replica begins", "shard", rep.Shard, "replica", rep.ID)
 	return n.startGroup(rep)
 }
 
 // giveUp ends a replica that the shard no longer counts. What was written here
 // stands in the journal, which stays.
 func (n *Node) giveUp(g *group) {
-	if err := n.useNumber(g.shard, g.id); err != nil {
+	if err := n.folder.Use(g.shard, g.id); err != nil {
 		n.trouble(g.shard, err)
 		return
 	}
@@ -203,76 +200,38 @@ func (n *Node) giveUp(g *group) {
 
 // endReplica forgets a replica and its log, and has its applier remove the state.
 func (n *Node) endReplica(rep *replica) {
-	n.log.Info("replica ends", "shard", rep.shard, "replica", rep.id)
+	n.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
 	n.endGroup(rep)
 	n.mu.Lock()
-	delete(n.replicas, rep.shard)
+	delete(n.replicas, rep.Shard)
 	n.mu.Unlock()
-	n.cfg.Log.Forget(rep.shard)
+	n.cfg.Log.Forget(rep.Shard)
 	rep.work.put(func() {
-		if err := rep.state.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.shard, "err", err)
+		if err := rep.State.Close(); err != nil {
+			n.log.Warn("close state", "shard", rep.Shard, "err", err)
 		}
-		if err := removeState(rep.path); err != nil {
-			n.log.Warn("remove state", "shard", rep.shard, "err", err)
+		if err := rep.Remove(); err != nil {
+			n.log.Warn("remove state", "shard", rep.Shard, "err", err)
 		}
 	})
 	rep.enter(ended)
 }
 
-// removeState removes a state file with its notes.
-func removeState(path string) error {
-	files, err := statedir.Glob(path + "*")
-	for _, f := range files {
-		err = errors.Join(err, onefile.Remove(f))
-	}
-	return err
-}
-
 // dropGivenUp removes the states of replicas that were given up, and that another one has followed already: the
 // power went before they were gone.
 func (n *Node) dropGivenUp() error {
-	states, err := n.stateFiles()
+	states, err := n.folder.Find(statedir.DotDB)
 	last := map[ident.ShardID]ident.ReplicaID{}
 	for _, s := range states {
-		last[s.shard] = max(last[s.shard], s.id)
+		last[s.Shard] = max(last[s.Shard], s.ID)
 	}
 	for _, s := range states {
-		if s.id < last[s.shard] {
-			n.log.Info("replica given up earlier", "shard", s.shard, "replica", s.id)
-			err = errors.Join(err, removeState(n.statePath(s.shard, s.id)))
+		if s.ID < last[s.Shard] {
+			n.log.Info("replica given up earlier", "shard", s.Shard, "replica", s.ID)
+			err = errors.Join(err, s.Remove())
 		}
 	}
 	return err
-}
-
-// useNumber notes durably that the replica, and all before it, are never to begin
-// here again as if they were new: they may have promised something.
-func (n *Node) useNumber(shard ident.ShardID, id ident.ReplicaID) error {
-	if id <= n.usedNumber(shard) {
-		return nil
-	}
-	return onefile.Keep(n.numberPath(shard), binary.BigEndian.AppendUint64(nil, uint64(id)))
-}
-
-func (n *Node) usedNumber(shard ident.ShardID) ident.ReplicaID {
-	b, err := onefile.Kept(n.numberPath(shard), 8)
-	if err != nil || len(b) != 8 {
-		return 0
-	}
-	return ident.ReplicaID(binary.BigEndian.Uint64(b))
-}
-
-func (n *Node) numberPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotUsed)
-}
-
-// forgetLog forgets a shard's log and waits for it: a Storage taken before would
-// be another one than the shard has afterwards.
-func (n *Node) forgetLog(shard ident.ShardID) error {
-	done := make(chan error, 1)
-	n.cfg.Log.Submit(raftlog.Write{Shard: shard, Forget: true, Done: func(err error) { done <- err }})
-	return <-done
 }
 
 func (n *Node) replica(shard ident.ShardID) *replica {
@@ -523,4 +482,29 @@ func (n *Node) keepPlanning(ctx context.Context) {
 		}
 		end()
 	}
+}
+
+func (n *Node) noFriends() bool { return len(n.others()) == 0 }
+
+// holdsAlone reports whether it is known that no other box of the circle holds a space, by its placement or by a membership.
+func (n *Node) holdsAlone(shard ident.ShardID, m member.Set) (alone bool) {
+	if rep := n.replica(ident.CircleShard); rep == nil || rep.standIn != nil {
+		return false
+	}
+	boxes := slices.AppendSeq(n.holders(shard), maps.Values(m.Boxes))
+	err := n.Directory(func(v directory.View) error {
+		p, _ := v.Placement(shard)
+		alone = numberOf(p, n.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != n.cfg.Box && v.Roster().Active(b) })
+		return nil
+	})
+	return alone && err == nil
+}
+
+// knownCircle is a disk.Circle.
+type knownCircle struct{ *Node }
+
+func (c knownCircle) Others() []ident.BoxID { return c.others() }
+
+func (c knownCircle) HoldsAlone(shard ident.ShardID, m member.Set) bool {
+	return c.holdsAlone(shard, m)
 }

@@ -43,9 +43,9 @@ func (n *Node) trimStates(ctx context.Context) {
 			continue
 		}
 		ctx, end := context.WithTimeout(ctx, trimFor)
-		err := rep.state.Trim(ctx)
+		err := rep.State.Trim(ctx)
 		if err == nil && rep.in() == running {
-			err = rep.dropAsides(0)
+			err = rep.DropDamaged(0)
 		}
 		end()
 		if rep.untrimmable.Store(err != nil); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 )
 
 // Command has the circle decide something. Its ID, By and Time are set here when
@@ -42,11 +43,11 @@ func (n *Node) command(ctx context.Context, c directory.Command) (directory.Outc
 	if c.Level() > n.Level() {
 		return directory.Outcome{}, ErrOldBox
 	}
-	res, err := n.settle(ctx, ident.CircleShard, commandKey(c.ID), entry{Kind: entryCommand, Body: b})
+	res, err := n.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: b})
 	if err != nil {
 		return directory.Outcome{}, err
 	}
-	return res.command, nil
+	return res.Command, nil
 }
 
 // admitBox leaves out what the joiner reads while the circle cannot read that, and asks

@@ -10,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 )
 
@@ -29,7 +30,7 @@ func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {
 		return g.mayHave(m)
 	case pb.MsgApp, pb.MsgSnap:
 		index, twin := g.firstDifference(m)
-		if twin || index != 0 && index <= appliedIndex(g.rep.state) {
+		if twin || index != 0 && index <= g.rep.Applied() {
 			g.part(from, m.GetTerm(), m.GetCommit())
 			return false
 		}
@@ -53,10 +54,10 @@ func (g *group) mayHave(m *pb.Message) bool {
 // firstDifference returns the first index at which a leader's message names another entry than is here, zero
 // when there is none. A twin has the same term: two have led it.
 func (g *group) firstDifference(m *pb.Message) (index uint64, twin bool) {
-	before := Position{m.GetLogTerm(), m.GetIndex()}
+	before := entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}
 	if m.GetType() == pb.MsgSnap {
 		meta := m.GetSnapshot().GetMetadata()
-		before = Position{meta.GetTerm(), meta.GetIndex()}
+		before = entry.Position{Term: meta.GetTerm(), Index: meta.GetIndex()}
 	}
 	if g.rep.contradicts(before) {
 		return before.Index, false
@@ -66,7 +67,7 @@ func (g *group) firstDifference(m *pb.Message) (index uint64, twin bool) {
 		return last.At.Index, true
 	}
 	for _, e := range m.GetEntries() {
-		if g.rep.contradicts(Position{e.GetTerm(), e.GetIndex()}) {
+		if g.rep.contradicts(entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}) {
 			return e.GetIndex(), false
 		}
 		if g.rep.hasTwinOf(witnessOf(e)) {
@@ -77,31 +78,31 @@ func (g *group) firstDifference(m *pb.Message) (index uint64, twin bool) {
 }
 
 // contradicts reports whether the entry here at that index is known to be of another term.
-func (r *replica) contradicts(p Position) bool {
-	index, term := r.state.Applied()
+func (r *replica) contradicts(p entry.Position) bool {
+	index, term := r.State.Applied()
 	if p.Index <= index && p.Term > term || p.Index == index && p.Term != term {
 		return true
 	}
-	logged, err := r.log.Term(p.Index)
-	return err == nil && logged != p.Term && r.logGoesOn()
+	logged, err := r.Log.Term(p.Index)
+	return err == nil && logged != p.Term && r.LogGoesOn()
 }
 
 // witness names an entry by its bytes. Raft's term and index do not do: both sides count their terms up from the same.
 type witness struct {
-	At  Position `cbor:"1,keyasint"`
-	Sum uint32   `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
+	At  entry.Position `cbor:"1,keyasint"`
+	Sum uint32         `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
 }
 
 func witnessOf(e *pb.Entry) witness {
-	return witness{Position{e.GetTerm(), e.GetIndex()}, crc32.ChecksumIEEE(e.GetData())}
+	return witness{entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}, crc32.ChecksumIEEE(e.GetData())}
 }
 
 // witnessAt returns the witness of an entry, if the log has it on disk.
 func (r *replica) witnessAt(index uint64) (witness, bool) {
-	if _, err := r.log.Term(index); err != nil {
+	if _, err := r.Log.Term(index); err != nil {
 		return witness{}, false
 	}
-	here, err := r.log.Entries(index, index+1, maxEntry)
+	here, err := r.Log.Entries(index, index+1, entry.Max)
 	if err != nil || len(here) != 1 {
 		return witness{}, false
 	}
@@ -132,7 +133,7 @@ var errParted = errors.New("the states have parted")
 // followedBy returns errParted unless the state in a file has all that this one has.
 func (r *replica) followedBy(path string) error {
 	// mutant: take a snapshot unseen
-	if appliedIndex(r.state) <= 1 {
+	if r.Applied() <= 1 {
 		return nil
 	}
 	theirs, err := kv.Open(path)
@@ -140,7 +141,7 @@ func (r *replica) followedBy(path string) error {
 		return err
 	}
 	defer theirs.Close()
-	return r.state.View(func(m kv.Reader) error {
+	return r.State.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
 			if !r.n.machine.View(t).Follows(r.n.machine.View(m)) || !(catalog.View{Reader: t}).Follows(catalog.View{Reader: m}) {
 				return errParted
@@ -158,7 +159,7 @@ type likeness struct {
 
 // sumAt returns the sum of the state here after an entry, zero when it is not known.
 func (g *group) sumAt(index uint64) stateSum {
-	if sum, ok := g.rep.state.SumAt(index); ok && index > 0 && g.rep.failure() == nil {
+	if sum, ok := g.rep.State.SumAt(index); ok && index > 0 && g.rep.failure() == nil {
 		return stateSum{index, sum}
 	}
 	return stateSum{}
@@ -180,7 +181,7 @@ func (g *group) compared(id ident.ReplicaID) bool {
 // toCompare reports whether the state here has changed since that of a replica was found to be the same.
 func (g *group) toCompare(id ident.ReplicaID) bool {
 	l := g.like[id]
-	return g.n.tallies.running() && (!l.same || l.told.Index != appliedIndex(g.rep.state))
+	return g.n.tallies.running() && (!l.same || l.told.Index != g.rep.Applied())
 }
 
 // verdict returns the sum that a replica should have told, zero when it did. Where most voters

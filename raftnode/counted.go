@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 )
 
 // askCounted asks the other holders of every shard whose placement does not name
@@ -20,7 +21,7 @@ func (n *Node) askCounted() {
 		if g.standing != unplaced {
 			continue
 		}
-		q := askCounted{shard, g.id, appliedIndex(g.rep.state), g.unled}
+		q := askCounted{shard, g.id, g.rep.Applied(), g.unled}
 		for _, box := range n.holders(shard) {
 			if n.beats.alive(box) {
 				n.post(box, func(f *frame) { f.Count = append(f.Count, q) }, 32)
@@ -49,7 +50,7 @@ func (n *Node) hearCounts(from ident.BoxID, f frame) {
 // is applied here includes all that it has applied, and does not count it. Since
 // numbers are never used again, that is for ever.
 func (g *group) removed(from ident.BoxID, q askCounted) bool {
-	return g.rep.failure() == nil && len(g.mem.Boxes) > 0 && (appliedIndex(g.rep.state) >= q.Applied || q.Unled && g.leads()) && g.mem.Boxes[q.From] != from
+	return g.rep.failure() == nil && len(g.mem.Boxes) > 0 && (g.rep.Applied() >= q.Applied || q.Unled && g.leads()) && g.mem.Boxes[q.From] != from
 }
 
 // place notes whether the placement names the replica here.
@@ -68,19 +69,19 @@ func (n *Node) leaveUnled(g *group) {
 	move(&g.standing, outgoing)
 	rep := g.rep
 	n.spawn(func(context.Context) {
-		for n.fetchCopy(rep.life, rep.shard, n.holders(rep.shard), 0) != nil {
+		for n.fetchCopy(rep.life, rep.Shard, n.holders(rep.Shard), 0) != nil {
 			if pause(rep.life, debtRetry); rep.life.Err() != nil {
 				return
 			}
 		}
-		err := rep.followedBy(n.theirsPath(rep.shard))
+		err := rep.followedBy(n.folder.ShardPath(rep.Shard, statedir.DotTheirs))
 		n.mail.put(func() {
-			if err != nil || rep.logEnd() != stateEnd(rep) {
+			if err != nil || rep.LogEnd() != rep.StateEnd() {
 				n.finishEra(rep)
 			} else if n.groupOf(rep) != nil {
 				g.unled = false
 				move(&g.standing, gone)
-				_ = os.Remove(n.theirsPath(rep.shard)) // else the next start does
+				_ = os.Remove(n.folder.ShardPath(rep.Shard, statedir.DotTheirs)) // else the next start does
 				n.followCircle()
 			}
 		})

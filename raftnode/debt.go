@@ -130,7 +130,7 @@ func (d *debt) recheck() {
 // forgive drops old debts of contents that have ended: nobody may have them any more.
 func (d *debt) forgive() {
 	ended := map[manifest.Print]bool{}
-	applied := appliedIndex(d.rep.state)
+	applied := d.rep.Applied()
 	due := func(o owed) bool { return o.old && o.index <= applied }
 	d.mu.Lock()
 	if time.Since(d.checked) >= forgiveEvery {
@@ -144,7 +144,7 @@ func (d *debt) forgive() {
 	if len(ended) == 0 {
 		return
 	}
-	err := d.rep.state.View(func(r kv.Reader) error {
+	err := d.rep.State.View(func(r kv.Reader) error {
 		v := catalog.View{Reader: r}
 		if v.Emptying() {
 			d.recheck()
@@ -173,7 +173,7 @@ func (d *debt) look() bool {
 		return true
 	}
 	var missing []owed
-	err := d.rep.state.View(func(r kv.Reader) error {
+	err := d.rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).Contents() {
 			if len(c.Chunks) > 0 && (c.Depth > 0 || !d.rep.n.hasAll(c.Chunks)) {
 				missing = append(missing, owed{content: c})
@@ -182,7 +182,7 @@ func (d *debt) look() bool {
 		return nil
 	})
 	if err != nil {
-		d.rep.n.trouble(d.rep.shard, err)
+		d.rep.n.trouble(d.rep.Shard, err)
 		return false
 	}
 	d.mu.Lock()
@@ -210,7 +210,7 @@ func (d *debt) pay(ctx context.Context) bool {
 				left = append(left, queue[i+1:]...)
 				break
 			}
-			d.rep.n.log.Debug("chunks owed", "shard", d.rep.shard, "err", err)
+			d.rep.n.log.Debug("chunks owed", "shard", d.rep.Shard, "err", err)
 		}
 	}
 	d.mu.Lock()
@@ -219,7 +219,7 @@ func (d *debt) pay(ctx context.Context) bool {
 	done := len(d.queue) == 0
 	d.mu.Unlock()
 	if done && len(queue) > 0 {
-		d.rep.n.log.Info("chunks complete", "shard", d.rep.shard, "contents", len(queue))
+		d.rep.n.log.Info("chunks complete", "shard", d.rep.Shard, "contents", len(queue))
 	}
 	d.rep.changed()
 	d.rep.n.mail.put(func() { d.rep.n.tellWhole(d.rep) })
@@ -235,7 +235,7 @@ func (d *debt) fetch(ctx context.Context, o owed) error {
 	if o.old && n.lacksRoomFor(o.content) { // else it would cross the line again and again
 		return chunk.ErrFull
 	}
-	from := n.sources(d.rep.shard, o.holders)
+	from := n.sources(d.rep.Shard, o.holders)
 	if o.content.Depth > 0 { // first those that list the others
 		if err := n.bring(ctx, from, o.content.Chunks); err != nil {
 			return err
@@ -298,7 +298,7 @@ func (n *Node) sources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {
 
 // replaced is told that a snapshot took the place of a replica's state.
 func (n *Node) replaced(r *replica) {
-	if r.shard == ident.CircleShard {
+	if r.Shard == ident.CircleShard {
 		n.circleNews()
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
 )
 
@@ -73,34 +74,6 @@ func FuzzDecodeFrame(f *testing.F) {
 	})
 }
 
-func FuzzDecodeEntry(f *testing.F) {
-	f.Add(entry{Kind: entryWrite, Body: []byte{1}, Holders: []ident.ReplicaID{1, 2}}.encode())
-	f.Add(entry{Kind: 99}.encode())
-	f.Fuzz(func(t *testing.T, b []byte) {
-		e, err := decodeEntry(b)
-		if err != nil {
-			return
-		}
-		if len(e.Holders) > member.Max {
-			t.Fatal("over the limit")
-		}
-		again, err := decodeEntry(e.encode())
-		if err != nil || again.Kind != e.Kind || !bytes.Equal(again.Body, e.Body) {
-			t.Fatalf("does not come back: %v", err)
-		}
-	})
-}
-
-func TestEntriesAreBounded(t *testing.T) {
-	if _, err := decodeEntry(make([]byte, maxEntry+1)); !errors.Is(err, wire.ErrTooLarge) {
-		t.Errorf("an entry over the limit: %v", err)
-	}
-	many := entry{Kind: entryWrite, Holders: make([]ident.ReplicaID, member.Max+1)}
-	if _, err := decodeEntry(many.encode()); !errors.Is(err, wire.ErrTooLarge) {
-		t.Errorf("an entry with too many holders: %v", err)
-	}
-}
-
 // keyOf gives the ID of a box that exists.
 func keyOf(t *testing.T, n byte) ident.BoxID {
 	t.Helper()
@@ -125,8 +98,8 @@ func TestABoxBringsOnlyItsOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write := settleCall{Shard: 9, Key: writeKey(w.ID), Entry: entry{Kind: entryWrite, Body: wb}}
-	command := settleCall{Shard: ident.CircleShard, Key: commandKey(c.ID), Entry: entry{Kind: entryCommand, Body: cb}}
+	write := settleCall{Shard: 9, Key: entry.WriteKey(w.ID), Entry: entry.Entry{Kind: entry.Write, Body: wb}}
+	command := settleCall{Shard: ident.CircleShard, Key: entry.CommandKey(c.ID), Entry: entry.Entry{Kind: entry.Command, Body: cb}}
 	swap := func(call settleCall, f func(*settleCall)) settleCall {
 		f(&call)
 		return call

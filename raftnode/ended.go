@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -52,7 +51,7 @@ func (n *Node) watchEnded(ctx context.Context) {
 }
 
 func (n *Node) removeIfDue(ctx context.Context, s directory.Space) error {
-	path, now := filepath.Join(n.cfg.Dir, statedir.Shards, s.ID.String()+statedir.DotEnded), n.care.clock.Now()
+	path, now := n.folder.ShardPath(s.ID, statedir.DotEnded), n.care.clock.Now()
 	var note endedNote
 	if b, ok := onefile.Checked(path, maxEndedNote); !ok || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
 		return onefile.Keep(path, wire.MustMarshal(endedNote{s.Version, now}))
@@ -144,9 +143,9 @@ func (n *Node) dropFiles(shard ident.ShardID) error {
 	n.mu.Lock()
 	n.damaged = slices.DeleteFunc(n.damaged, func(d DamagedJournal) bool { return d.Space == shard })
 	n.mu.Unlock()
-	files, err := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+`[.\-]*`))
+	files, err := statedir.Glob(n.folder.Path(shard.String() + `[.\-]*`))
 	for _, f := range files {
-		if f != n.numberPath(shard) {
+		if f != n.folder.ShardPath(shard, statedir.DotUsed) {
 			err = errors.Join(err, onefile.Remove(f))
 		}
 	}

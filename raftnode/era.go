@@ -5,15 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"path/filepath"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
@@ -39,14 +38,10 @@ type eraNote struct {
 // maxEraNote bounds the file in bytes.
 const maxEraNote = directory.MaxCommand + 1<<10
 
-func (n *Node) eraPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotEra)
-}
-
 // readEraNote returns the note that stands for a shard, nil when none does or it cannot be read.
 func (n *Node) readEraNote(shard ident.ShardID) *eraNote {
 	var note eraNote
-	b, err := onefile.Kept(n.eraPath(shard), maxEraNote)
+	b, err := onefile.Kept(n.folder.ShardPath(shard, statedir.DotEra), maxEraNote)
 	if err == nil {
 		err = wire.Unmarshal(b, &note)
 	}
@@ -68,12 +63,12 @@ func newNumberAfter(next ident.ReplicaID) ident.ReplicaID {
 // beginEra has the replica of a group begin an era; on the loop. Then is called on it.
 // Where a step goes wrong the box stops, and the next start goes on by the note.
 func (n *Node) beginEra(g *group, note eraNote, then func(error)) {
-	if err := onefile.Keep(n.eraPath(g.shard), wire.MustMarshal(note)); err != nil {
+	if err := onefile.Keep(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
 		then(fmt.Errorf("note of an era: %w", err))
 		return
 	}
 	n.log.Info("era begins", "shard", g.shard, "era", note.Era, "replica", note.New)
-	n.moveTo(g, note.New, func(rep *replica) error { return n.carryOver(rep, note) }, then)
+	n.moveTo(g, note.New, func(rep *replica) error { return n.carryOver(rep.Replica, note) }, then)
 }
 
 // moveTo ends a group, moves its replica to another number, and begins anew with it;
@@ -83,7 +78,7 @@ func (n *Node) moveTo(g *group, id ident.ReplicaID, steps func(*replica) error, 
 	n.endGroup(rep)
 	n.endWork(rep, func() error { return steps(rep) }, func(err error) {
 		if err != nil { // the replica may be closed by now
-			n.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.shard, id, err))
+			n.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, id, err))
 		} else {
 			n.replaceReplica(rep, id)
 		}
@@ -94,7 +89,7 @@ func (n *Node) moveTo(g *group, id ident.ReplicaID, steps func(*replica) error, 
 // endWork does the last work of a replica whose group has ended, behind all that the group gave to the log and to
 // the applier; then is called on the loop.
 func (n *Node) endWork(rep *replica, last func() error, then func(error)) {
-	n.cfg.Log.Submit(raftlog.Write{Shard: rep.shard, Done: func(error) {
+	n.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
 		rep.work.put(func() {
 			err := last()
 			n.mail.put(func() { then(err) })
@@ -107,139 +102,64 @@ func (n *Node) endWork(rep *replica, last func() error, then func(error)) {
 func (n *Node) resumeEra(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	note := n.readEraNote(shard)
 	if note == nil || note.Old != id { // all that was left to do was to remove the note
-		return id, onefile.Drop(n.eraPath(shard))
+		return id, onefile.Drop(n.folder.ShardPath(shard, statedir.DotEra))
 	}
-	r := &replica{n: n, shard: shard, id: id, work: newMail(), change: make(chan struct{}), path: n.statePath(shard, id)}
-	r.debt = newDebt(r)
-	r.state, err = kv.Open(r.path)
+	r := n.folder.Replica(shard, id)
+	err = r.Load()
 	if errors.Is(err, kv.ErrDamaged) { // without a state none begins; openReplica sees to it, and the box starts
-		return id, onefile.Drop(n.eraPath(shard))
+		return id, onefile.Drop(n.folder.ShardPath(shard, statedir.DotEra))
 	}
 	if err != nil {
 		return 0, err
-	}
-	r.log = n.cfg.Log.Shard(shard)
-	if err := r.loadMembers(); err != nil {
-		return 0, errors.Join(err, r.state.Close())
 	}
 	return note.New, n.carryOver(r, *note)
 }
 
 // carryOver makes the state of a replica that of the era, and moves it to its new
 // number. It can be done again after any part of it, and after the whole.
-func (n *Node) carryOver(r *replica, note eraNote) error { return inOrder(n.eraSteps(r, note)) }
+func (n *Node) carryOver(r *disk.Replica, note eraNote) error {
+	return disk.InOrder(n.eraSteps(r, note))
+}
 
-func (n *Node) eraSteps(r *replica, note eraNote) (steps []func() error) {
+func (n *Node) eraSteps(r *disk.Replica, note eraNote) (steps []func() error) {
 	switch {
-	case r.members.Load().Era < note.Era:
+	case r.Members().Era < note.Era:
 		// mutant: takeover without the log's tail
-		steps = append(steps, r.applyTail)
-		steps = append(steps, func() error { return r.enterEra(note) }, r.state.Flush)
-		steps = append(steps, n.movingSteps(r, note.New, 0)...)
-	case r.logGoesOn(): // the log is that of the era already, and has what was answered in it: only names are missing
-		steps = append(steps, r.state.Close)
-		steps = append(steps, n.namingSteps(r, note.New)...)
+		steps = append(steps, r.ApplyTail)
+		steps = append(steps, func() error { return enterEra(n.folder, r, note) }, r.State.Flush)
+		steps = append(steps, r.Renumber(note.New, 0)...)
+	case r.LogGoesOn(): // the log is that of the era already, and has what was answered in it: only names are missing
+		steps = append(steps, r.State.Close)
+		steps = append(steps, r.Rename(note.New)...)
 	default:
-		steps = n.movingSteps(r, note.New, 0)
+		steps = r.Renumber(note.New, 0)
 	}
-	return append(steps, func() error { return onefile.Drop(n.eraPath(r.shard)) })
-}
-
-// inOrder does one step after the other, up to the first that goes wrong.
-func inOrder(steps []func() error) error {
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// applyTail applies all that stands in the log, committed or not. Nobody is told: what the
-// log has may be in one house alone, while its members say two. Whoever waits asks again.
-func (r *replica) applyTail() error {
-	return r.tail(func(e *pb.Entry) error {
-		_, _, err := r.applyOne(e)
-		return err
-	})
-}
-
-// tail calls fn with the entries of the log beyond the state, in order.
-func (r *replica) tail(fn func(*pb.Entry) error) error {
-	return r.entriesFrom(appliedIndex(r.state)+1, fn)
-}
-
-// entriesFrom calls fn with the entries of the log from an index on, in order.
-func (r *replica) entriesFrom(next uint64, fn func(*pb.Entry) error) error {
-	last, err := r.log.LastIndex()
-	if err != nil {
-		return err
-	}
-	for next <= last {
-		entries, err := r.log.Entries(next, last+1, maxEntry)
-		if err != nil {
-			return err
-		}
-		for _, e := range entries {
-			if err := fn(e); err != nil {
-				return fmt.Errorf("entry %d: %w", e.GetIndex(), err)
-			}
-		}
-		next += uint64(len(entries))
-	}
-	return nil
+	return append(steps, func() error { return onefile.Drop(n.folder.ShardPath(r.Shard, statedir.DotEra)) })
 }
 
 // enterEra applies the first entry of an era, which stands in no log: the state
 // begins with it.
-func (r *replica) enterEra(note eraNote) error {
-	hs, _, err := r.log.InitialState()
+func enterEra(f *disk.Folder, r *disk.Replica, note eraNote) error {
+	hs, _, err := r.Log.InitialState()
 	if err != nil {
 		return err
 	}
-	index, term := r.state.Applied()
-	mem := member.Only(note.New, r.n.cfg.Box, note.Era)
+	index, term := r.State.Applied()
+	mem := member.Only(note.New, f.Box, note.Era)
 	// No term of one side is one of another that began an era from the same log.
 	next := 1 + uint64(note.New)%(1<<24)
-	err = r.state.Apply(index+1, max(term, hs.GetTerm())+next, func(tx kv.Writer) error {
-		if err := mem.Write(tx); err != nil || note.Command == nil {
-			return err
+	return r.Overrule(entry.Position{Index: index + 1, Term: max(term, hs.GetTerm()) + next}, mem, func(tx kv.Writer) error {
+		if note.Command == nil {
+			return nil
 		}
 		c, err := directory.DecodeCommand(note.Command)
 		if err != nil {
 			return err
 		}
-		out, err := r.n.machine.Apply(tx, index+1, c)
+		out, err := f.Applier.Directory.Apply(tx, index+1, c)
 		if err == nil && out.Code != directory.Done {
 			err = fmt.Errorf("takeover refused: %s", out.Code)
 		}
 		return err
 	})
-	if err == nil {
-		r.members.Store(&mem)
-	}
-	return err
-}
-
-// movingSteps move the state of a replica, which is closed by it, to a number, and its log to begin
-// behind it, in a term (zero: that of the state). They can be done again after any of them.
-func (n *Node) movingSteps(r *replica, id ident.ReplicaID, term uint64) []func() error {
-	fresh := &replica{n: n, shard: r.shard, id: id, path: n.statePath(r.shard, id)}
-	return append([]func() error{
-		r.state.Close,
-		r.leaveSecond,
-		func() error { return n.useNumber(r.shard, id) },
-		func() error { return n.restartLog(r.shard, term) },
-		func() error { return fresh.beginReset(appliedIndex(r.state)) },
-	}, n.namingSteps(r, id)...)
-}
-
-// namingSteps give a closed state the name of a number. Each is on the disk before the next, and before anything
-// is answered: were an old name or note back after a power cut, the log that has the answers would be begun anew.
-func (n *Node) namingSteps(r *replica, id ident.ReplicaID) []func() error {
-	return []func() error{
-		func() error { return onefile.Rename(r.path, n.statePath(r.shard, id)) },
-		func() error { return r.moveSecond(n.statePath(r.shard, id)) },
-		func() error { return onefile.Remove(r.lostPath()) }, // its votes were those of the log that is gone
-	}
 }

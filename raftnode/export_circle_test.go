@@ -10,13 +10,14 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/vfs"
 )
 
 // CommandAtAnyLevel proposes as a box does that took the level from a branch.
 func (n *Node) CommandAtAnyLevel(ctx context.Context, c directory.Command) error {
-	_, err := n.settle(ctx, ident.CircleShard, commandKey(c.ID), entry{Kind: entryCommand, Body: wire.MustMarshal(c)})
+	_, err := n.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: wire.MustMarshal(c)})
 	return err
 }
 

@@ -5,46 +5,50 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 )
 
 // ProposeRaw has the leader here propose an entry of any kind and body.
 func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 	done := make(chan error, 1)
-	n.mail.put(func() { done <- n.propose(shard, n.cfg.Box, entry{Kind: entryKind(kind), Body: body}) })
+	n.mail.put(func() { done <- n.propose(shard, n.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
 	return <-done
 }
 
 // SettleAgain has a write committed as if its first answer had been lost.
 func (n *Node) SettleAgain(ctx context.Context, shard ident.ShardID, w catalog.Write) (catalog.Outcome, error) {
 	res, err := n.settleWrite(ctx, shard, w, nil)
-	return res.write, err
+	return res.Write, err
 }
 
 // SettleHeld has a write committed by the word that its bytes are at the first boxes of
 // the voters, and returns in how many houses it is kept by that.
 func (n *Node) SettleHeld(ctx context.Context, shard ident.ShardID, w catalog.Write, at int) (int, error) {
-	res, err := n.settleWrite(ctx, shard, w, n.replica(shard).members.Load().Voters()[:at])
-	if err == nil && res.write.Status != catalog.Done {
-		err = fmt.Errorf("%v", res.write.Status)
+	res, err := n.settleWrite(ctx, shard, w, n.replica(shard).Members().Voters()[:at])
+	if err == nil && res.Write.Status != catalog.Done {
+		err = fmt.Errorf("%v", res.Write.Status)
 	}
-	return res.kept, err
+	return res.Kept, err
 }
 
-func (n *Node) settleWrite(ctx context.Context, shard ident.ShardID, w catalog.Write, holders []ident.ReplicaID) (result, error) {
+func (n *Node) settleWrite(ctx context.Context, shard ident.ShardID, w catalog.Write, holders []ident.ReplicaID) (entry.Result, error) {
 	body, err := catalog.EncodeWrite(w)
 	if err != nil {
-		return result{}, err
+		return entry.Result{}, err
 	}
-	return n.settle(ctx, shard, writeKey(w.ID), entry{Kind: entryWrite, Body: body, Holders: holders})
+	return n.settle(ctx, shard, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
 }
 
 // Pause stops the loop for a while, as if the whole box had been put to sleep.
@@ -82,7 +86,7 @@ func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replica(shard).fa
 // applied: then the old voters are needed, too.
 func (n *Node) Between(shard ident.ShardID) bool {
 	rep := n.replica(shard)
-	return rep != nil && rep.members.Load().Joint()
+	return rep != nil && rep.Members().Joint()
 }
 
 // Needed returns the chunks that something on this box needs and must be here. What
@@ -121,7 +125,7 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err != nil {
 		return 0, err
 	}
-	if err := onefile.Replace(n.eraPath(g.shard), wire.MustMarshal(note)); err != nil {
+	if err := onefile.Replace(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
 	stopped := make(chan struct{})
@@ -130,9 +134,9 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 		close(stopped)
 	})
 	<-stopped
-	all := n.eraSteps(g.rep, note)
+	all := n.eraSteps(g.rep.Replica, note)
 	done := make(chan error, 1)
-	g.rep.work.put(func() { done <- inOrder(all[:min(steps, len(all))]) })
+	g.rep.work.put(func() { done <- disk.InOrder(all[:min(steps, len(all))]) })
 	return len(all), <-done
 }
 
@@ -150,20 +154,22 @@ func (n *Node) InterruptHome(ctx context.Context, id ident.ReplicaID, boxes []id
 	g := <-stopped
 	all := n.homeSteps(g.rep, id)
 	done := make(chan error, 1)
-	g.rep.work.put(func() { done <- inOrder(all[:min(steps, len(all))]) })
+	g.rep.work.put(func() { done <- disk.InOrder(all[:min(steps, len(all))]) })
 	return len(all), <-done
 }
 
 // StatePath is where a box keeps the state of a replica.
 func StatePath(dir string, shard ident.ShardID, id ident.ReplicaID) string {
-	return (&Node{cfg: Config{Dir: dir}}).statePath(shard, id)
+	return folderIn(dir).Replica(shard, id).Path
 }
+
+func folderIn(dir string) *disk.Folder { return &disk.Folder{Dir: filepath.Join(dir, statedir.Shards)} }
 
 // ForgetNames has the disk of a box that is down forget the last changes of names of a takeover: the state has its old
 // number again, and the note stands.
 func ForgetNames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
-	n, note := &Node{cfg: Config{Dir: dir}}, eraNote{Old: old, New: now, Era: era}
-	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), onefile.Replace(n.eraPath(shard), wire.MustMarshal(note)))
+	note := eraNote{Old: old, New: now, Era: era}
+	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), onefile.Replace(folderIn(dir).ShardPath(shard, statedir.DotEra), wire.MustMarshal(note)))
 }
 
 // Vouches reports whether the box vouches for a replica of another one.
@@ -183,7 +189,7 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 		return 0, err
 	}
 	defer n.end()
-	b, err := onefile.Read(n.wayPath(), maxWay)
+	b, err := onefile.Read(n.folder.Path(statedir.Way), maxWay)
 	var w way
 	if err == nil {
 		err = wire.Unmarshal(b, &w)
@@ -193,7 +199,7 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 	}
 	all, err := n.waySteps(w)
 	if err == nil {
-		err = inOrder(all[:min(steps, len(all))])
+		err = disk.InOrder(all[:min(steps, len(all))])
 	}
 	n.close()
 	return len(all), err
@@ -202,14 +208,14 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 // InterruptSides does so many steps of going on with the state of another box, and leaves it there. It returns how many there are.
 func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
 	rep := n.replica(shard)
-	p := place{id: rep.id, term: later(rep.logEnd().Term), state: n.theirsPath(shard)}
+	p := place{id: rep.ID, term: later(rep.LogEnd().Term), state: n.folder.ShardPath(shard, statedir.DotTheirs)}
 	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.state); err != nil {
 		return 0, err
 	}
 	all, done := n.sideSteps(rep, p), make(chan error, 1)
 	n.mail.put(func() {
 		n.endGroup(rep)
-		n.endWork(rep, func() error { return inOrder(all[:min(steps, len(all))]) }, func(err error) { done <- err })
+		n.endWork(rep, func() error { return disk.InOrder(all[:min(steps, len(all))]) }, func(err error) { done <- err })
 	})
 	return len(all), <-done
 }

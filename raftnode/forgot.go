@@ -3,33 +3,21 @@ package raftnode
 import (
 	"cmp"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
+	"redhen/raftnode/entry"
 )
-
-// Position is a place in the log of a shard.
-type Position struct {
-	Term  uint64 `cbor:"1,keyasint,omitempty"`
-	Index uint64 `cbor:"2,keyasint,omitempty"`
-}
-
-// Reaches reports whether a log that ends at p is as new as one that ends at o, as raft
-// judges it in an election.
-func (p Position) Reaches(o Position) bool {
-	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index)) >= 0
-}
 
 // Forgotten says that a replica began this run with less than it once had on its disk.
 type Forgotten struct {
 	Shard ident.ShardID
-	Found Position    // where its log ended at the start; zero: it was not there
-	Had   Position    // the last committed entry that it is known to have had
-	By    ident.BoxID // who knows that
+	Found entry.Position // where its log ended at the start; zero: it was not there
+	Had   entry.Position // the last committed entry that it is known to have had
+	By    ident.BoxID    // who knows that
 
 	Nowhere bool // no box of the circle has that entry any more
 
@@ -49,7 +37,7 @@ func (n *Node) Forgot() (list []Forgotten) {
 	behind := maps.Clone(n.tallies.behind)
 	n.tallies.mu.Unlock()
 	for name, f := range behind {
-		if rep := n.replica(name.shard); rep != nil && rep.id == name.id {
+		if rep := n.replica(name.shard); rep != nil && rep.ID == name.id {
 			list = append(list, f)
 		}
 	}
@@ -61,9 +49,9 @@ func (n *Node) Forgot() (list []Forgotten) {
 // Invariant: it is committed, so this replica's log never again ends before it. The end of
 // the log would not do: a leader may take that back.
 func (r *replica) count() (count, bool) {
-	index, term := r.state.Applied()
-	logged, err := r.log.Term(index)
-	c := count{Shard: r.shard, Replica: r.id, At: Position{term, index}}
+	index, term := r.State.Applied()
+	logged, err := r.Log.Term(index)
+	c := count{Shard: r.Shard, Replica: r.ID, At: entry.Position{Term: term, Index: index}}
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
 }
 
@@ -140,16 +128,14 @@ func (t *tallies) toldBefore(box ident.BoxID, boot uint64) (list []count) {
 // maxCountsFile bounds the file of the other boxes' counts, in bytes.
 const maxCountsFile = 32 << 20
 
-func (n *Node) countsPath() string { return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Counts) }
-
 // openCounts notes where the logs end, and reads what is remembered of the others. A file that
 // is missing, old or damaged only lets less be noticed.
 func (n *Node) openCounts() {
 	t := n.tallies
 	for shard, rep := range n.replicas {
-		last, _ := rep.log.LastIndex() // never fails
-		term, _ := rep.log.Term(last)  // known of the last entry
-		t.atStart[shard] = count{Shard: shard, Replica: rep.id, At: Position{term, last}}
+		last, _ := rep.Log.LastIndex() // never fails
+		term, _ := rep.Log.Term(last)  // known of the last entry
+		t.atStart[shard] = count{Shard: shard, Replica: rep.ID, At: entry.Position{Term: term, Index: last}}
 	}
 	if t.on = n.Level() >= 2; t.on {
 		for _, box := range n.everybody() {
@@ -157,7 +143,7 @@ func (n *Node) openCounts() {
 		}
 	}
 	var saved map[ident.BoxID][]count
-	if b, ok := onefile.Checked(n.countsPath(), maxCountsFile); !ok || wire.Unmarshal(b, &saved) != nil {
+	if b, ok := onefile.Checked(n.folder.Path(statedir.Counts), maxCountsFile); !ok || wire.Unmarshal(b, &saved) != nil {
 		return // a count that is too high would say for ever that a friend forgot
 	}
 	for box, list := range saved {
@@ -174,7 +160,7 @@ func (n *Node) saveCounts() {
 	if counts == nil {
 		return
 	}
-	if err := onefile.Keep(n.countsPath(), wire.MustMarshal(counts)); err != nil {
+	if err := onefile.Keep(n.folder.Path(statedir.Counts), wire.MustMarshal(counts)); err != nil {
 		n.log.Warn("save counts", "err", err) // tried again when one changes
 	}
 }
@@ -212,7 +198,7 @@ func (n *Node) addCards(shards map[ident.ShardID]ShardStatus) {
 		if !ok {
 			continue
 		}
-		f, forgot := n.tallies.forgotten(shard, rep.id)
+		f, forgot := n.tallies.forgotten(shard, rep.ID)
 		n.mu.Lock()
 		parted := n.mends[shard].partings > 0
 		open := slices.ContainsFunc(n.branches, func(b *branch) bool { return b.shard == shard })

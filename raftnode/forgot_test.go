@@ -3,17 +3,19 @@ package raftnode
 import (
 	"slices"
 	"testing"
+
+	"redhen/raftnode/entry"
 )
 
 func TestWhatAFriendRemembersOfAReplica(t *testing.T) {
-	first := count{Shard: 7, Replica: 2, At: Position{3, 50}}
-	later := count{Shard: 7, Replica: 2, At: Position{4, 51}}
-	other := count{Shard: 7, Replica: 5, At: Position{1, 1}}
+	first := count{Shard: 7, Replica: 2, At: entry.Position{Term: 3, Index: 50}}
+	later := count{Shard: 7, Replica: 2, At: entry.Position{Term: 4, Index: 51}}
+	other := count{Shard: 7, Replica: 5, At: entry.Position{Term: 1, Index: 1}}
 	for name, tt := range map[string]struct {
 		next      count   // told in its second run
 		now, then []count // told back in that run, and in the third
 	}{
-		"less":           {count{Shard: 7, Replica: 2, At: Position{3, 40}}, []count{first}, []count{first}},
+		"less":           {count{Shard: 7, Replica: 2, At: entry.Position{Term: 3, Index: 40}}, []count{first}, []count{first}},
 		"more":           {later, nil, []count{later}},
 		"another number": {other, nil, []count{other}},
 		"given up":       {count{Shard: 7}, nil, nil},

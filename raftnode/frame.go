@@ -9,6 +9,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 )
 
 // Limits of one frame between two boxes.
@@ -134,7 +135,7 @@ type tallyRow struct {
 type count struct {
 	Shard   ident.ShardID   `cbor:"1,keyasint"`
 	Replica ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0: the box has given the shard up
-	At      Position        `cbor:"3,keyasint"`
+	At      entry.Position  `cbor:"3,keyasint"`
 	Boot    uint64          `cbor:"4,keyasint,omitempty"` // in which it was told first; stored, not sent
 }
 

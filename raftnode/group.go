@@ -65,7 +65,7 @@ type writerRun struct {
 // newGroup starts raft over what the replica has on disk.
 func newGroup(n *Node, rep *replica) (*group, error) {
 	g := &group{
-		n: n, rep: rep, shard: rep.shard, id: rep.id,
+		n: n, rep: rep, shard: rep.Shard, id: rep.ID,
 		hints:   map[ident.ReplicaID]ident.BoxID{},
 		sending: map[ident.ReplicaID]time.Time{},
 		whole:   map[ident.ReplicaID]wholeness{},
@@ -73,14 +73,14 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		ballots: map[ident.BoxID]*pb.Message{},
 		reading: map[string]func(uint64){},
 	}
-	g.mem = *rep.members.Load()
+	g.mem = *rep.Members()
 	g.leadless = n.now()
-	applied, _ := rep.state.Applied()
+	applied, _ := rep.State.Applied()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
 		ElectionTick:              electionTicks,
 		HeartbeatTick:             heartbeatTicks,
-		Storage:                   &startStorage{rep.log, applied, g.mem.Conf},
+		Storage:                   &startStorage{rep.Log, applied, g.mem.Conf},
 		Applied:                   applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             128 << 10,
@@ -98,7 +98,7 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		return nil, fmt.Errorf("start raft of shard %s: %w", g.shard, err)
 	}
 	g.rn = rn
-	if g.tail, err = rep.log.LastIndex(); err != nil {
+	if g.tail, err = rep.Log.LastIndex(); err != nil {
 		return nil, err
 	}
 	g.confAt = g.tail // nobody has looked for changes of membership there
@@ -252,7 +252,7 @@ func (g *group) stepForeign(from ident.BoxID, m *pb.Message) {
 		if err, ok := r.(error); ok && errors.Is(err, raftlog.ErrDamaged) {
 			panic(r)
 		}
-		if last, err := g.rep.log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
+		if last, err := g.rep.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
 			g.n.log.Error("the log ends before what it promised", "shard", g.shard, "last", last, "promised", m.GetCommit())
 			g.n.logGone(g)
 			return
@@ -342,7 +342,7 @@ func (g *group) installed(m *pb.Message, err error) {
 		g.rep.fail(fmt.Errorf("install snapshot: %w", err))
 		return
 	}
-	g.mem = *g.rep.members.Load()
+	g.mem = *g.rep.Members()
 	move(&g.intake, noSnapshot)
 	g.write(m)
 	held := g.held
@@ -368,7 +368,7 @@ func (g *group) write(m *pb.Message) {
 				return
 			}
 			if w.Snapshot != nil {
-				if err := g.rep.endReset(); err != nil {
+				if err := g.rep.Installed(); err != nil {
 					g.n.log.Warn("end of log reset", "shard", g.shard, "err", err)
 				}
 			}
@@ -428,7 +428,7 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 		g.rn.ApplyConfChange(cc)
 	}
 	if len(changes) > 0 {
-		g.mem = *g.rep.members.Load()
+		g.mem = *g.rep.Members()
 		g.n.log.Info("members changed", "shard", g.shard, "index", index, "members", g.mem.String())
 		g.touch()
 	}
@@ -440,7 +440,7 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 // again. A leader without a quorum must stay awake: it has to find out and step down.
 func (g *group) settled() bool {
 	st := g.rn.Status()
-	last, err := g.rep.log.LastIndex()
+	last, err := g.rep.Log.LastIndex()
 	if err != nil || st.GetCommit() != last || st.Applied != last || g.intake == installing || len(g.sending) > 0 || len(g.reading) > 0 {
 		return false
 	}
@@ -463,7 +463,7 @@ func (g *group) rest() {
 	if g.asleep || !g.leads() || g.calm < restTicks || !g.settled() {
 		return
 	}
-	last, _ := g.rep.log.LastIndex()
+	last, _ := g.rep.Log.LastIndex()
 	for id, box := range g.mem.Boxes {
 		if id != g.id {
 			s := sleep{g.shard, id, g.id, g.term, last}
@@ -476,7 +476,7 @@ func (g *group) rest() {
 
 // hearSleep obeys a leader's sleep when this replica agrees in every number.
 func (g *group) hearSleep(s sleep) {
-	last, err := g.rep.log.LastIndex()
+	last, err := g.rep.Log.LastIndex()
 	st := g.rn.BasicStatus()
 	if err != nil || s.To != g.id || s.Leader != g.lead || s.Term != st.GetTerm() ||
 		s.Index != last || st.GetCommit() != last || st.Applied != last || g.intake == installing {

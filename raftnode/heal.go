@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
@@ -51,7 +52,7 @@ type stateReply struct {
 	Ref       snapshotRef         `cbor:"2,keyasint"`
 	Index     uint64              `cbor:"3,keyasint,omitempty"`
 	Placement directory.Placement `cbor:"4,keyasint"`
-	End       logEnd              `cbor:"5,keyasint"`
+	End       entry.Position      `cbor:"5,keyasint"`
 	Left      []snapshotRef       `cbor:"6,keyasint,omitempty"`
 }
 
@@ -82,13 +83,13 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 		case rep == nil:
 			n.reply(s, stateReply{})
 		case rep.in() == logless:
-			n.reply(s, stateReply{End: stateEnd(rep)})
+			n.reply(s, stateReply{End: rep.StateEnd()})
 		default:
-			n.reply(s, stateReply{Have: rep.failure() == nil && !rep.behind(), End: rep.logEnd()})
+			n.reply(s, stateReply{Have: rep.failure() == nil && !rep.behind(), End: rep.LogEnd()})
 		}
 		return
 	}
-	if rep == nil || rep.failure() != nil || appliedIndex(rep.state) < max(q.AtLeast, 1) {
+	if rep == nil || rep.failure() != nil || rep.Applied() < max(q.AtLeast, 1) {
 		n.reply(s, stateReply{})
 		return
 	}
@@ -109,7 +110,7 @@ func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Str
 // mayHold reports whether a box may fetch a shard's state: to hold it, or to compare it
 // with a branch that it brings home. It may read the shard from here anyway.
 func (n *Node) mayHold(rep *replica, box ident.BoxID) bool {
-	return rep.shard == ident.CircleShard || slices.Contains(n.everybody(), box) || rep.members.Load().ReplicaOf(box) != 0
+	return rep.Shard == ident.CircleShard || slices.Contains(n.everybody(), box) || rep.Members().ReplicaOf(box) != 0
 }
 
 // offerState offers a copy of the state that has at least an index: the last one
@@ -132,12 +133,6 @@ func (r *replica) offerState(atLeast uint64) stateReply {
 	return reply
 }
 
-// setAside keeps a damaged file for whoever wants to look at it.
-func setAside(path string, now time.Time) (aside string, err error) {
-	aside = statedir.AsideName(path, now)
-	return aside, onefile.Rename(path, aside)
-}
-
 // reopen begins a replica anew whose state was found to be damaged while it ran; on the loop.
 func (n *Node) reopen(rep *replica) {
 	if n.groupOf(rep) == nil && rep.in() != stateless {
@@ -145,12 +140,12 @@ func (n *Node) reopen(rep *replica) {
 	}
 	n.endGroup(rep)
 	rep.work.put(func() {
-		if err := rep.state.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.shard, "err", err)
+		if err := rep.State.Close(); err != nil {
+			n.log.Warn("close state", "shard", rep.Shard, "err", err)
 		}
 		// What the old group gave to the log comes before what the new one reads of it.
-		n.cfg.Log.Submit(raftlog.Write{Shard: rep.shard, Done: func(error) {
-			n.mail.put(func() { n.openLater(rep, rep.id, 0) })
+		n.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
+			n.mail.put(func() { n.openLater(rep, rep.ID, 0) })
 		}})
 	})
 }
@@ -159,13 +154,13 @@ func (n *Node) reopen(rep *replica) {
 func (n *Node) openLater(rep *replica, id ident.ReplicaID, after time.Duration) {
 	n.spawn(func(ctx context.Context) {
 		pause(ctx, after)
-		for rep.shard != ident.CircleShard && ctx.Err() == nil && errors.Is(n.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
+		for rep.Shard != ident.CircleShard && ctx.Err() == nil && errors.Is(n.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
 			pause(ctx, retryMin) // a space is restored with the circle's records
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		fresh, err := openReplica(n, rep.shard, id)
+		fresh, err := openReplica(n, rep.Shard, id)
 		taken := make(chan struct{})
 		n.mail.put(func() {
 			n.follow(rep, id, fresh, err)
@@ -175,7 +170,7 @@ func (n *Node) openLater(rep *replica, id ident.ReplicaID, after time.Duration) 
 		case <-taken:
 		case <-ctx.Done():
 			if fresh != nil {
-				fresh.state.Close() // the loop has ended
+				fresh.State.Close() // the loop has ended
 			}
 		}
 	})
@@ -184,7 +179,7 @@ func (n *Node) openLater(rep *replica, id ident.ReplicaID, after time.Duration) 
 // replaceReplica puts a freshly opened replica in the place of rep; on the loop.
 func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 	rep.enter(ended)
-	fresh, err := openReplica(n, rep.shard, id)
+	fresh, err := openReplica(n, rep.Shard, id)
 	n.follow(rep, id, fresh, err)
 }
 
@@ -192,24 +187,20 @@ func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
 func (n *Node) follow(rep *replica, id ident.ReplicaID, fresh *replica, err error) {
 	rep.enter(ended)
 	if err != nil {
-		if fresh != nil {
-			fresh.end()
-			err = errors.Join(err, fresh.state.Close())
-		}
-		n.trouble(rep.shard, fmt.Errorf("%w: %w", errUnhealed, err))
+		n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
 		n.openLater(rep, id, restoreRetry)
 		return
 	}
 	n.mu.Lock()
-	n.replicas[rep.shard] = fresh
+	n.replicas[rep.Shard] = fresh
 	n.mu.Unlock()
 	if err := n.startGroup(fresh); err != nil {
-		n.trouble(rep.shard, err)
+		n.trouble(rep.Shard, err)
 		return
 	}
-	n.overcome(rep.shard, errUnhealed)
-	n.overcome(rep.shard, kv.ErrDamaged)
-	n.overcome(rep.shard, kv.ErrClosed)
+	n.overcome(rep.Shard, errUnhealed)
+	n.overcome(rep.Shard, kv.ErrDamaged)
+	n.overcome(rep.Shard, kv.ErrClosed)
 	rep.changed()
 	n.followCircle() // what it said of the shard meanwhile was not done
 }
@@ -217,7 +208,7 @@ func (n *Node) follow(rep *replica, id ident.ReplicaID, fresh *replica, err erro
 // rebuild fetches the state of a replica whose own was damaged. Its log and its
 // votes are whole: it goes on under its number once it has a state again.
 func (n *Node) rebuild(ctx context.Context, rep *replica) {
-	path := rep.path + statedir.DotRebuilt
+	path := rep.Path + statedir.DotRebuilt
 	pool := time.Now().Add(rep.poolAfter())
 	for began := time.Now(); ctx.Err() == nil; {
 		index, err := n.fetchState(ctx, rep, path)
@@ -235,7 +226,7 @@ func (n *Node) rebuild(ctx context.Context, rep *replica) {
 			}
 			pool = time.Now().Add(rep.poolAfter())
 		}
-		n.log.Info("state not to be had now", "shard", rep.shard, "err", err)
+		n.log.Info("state not to be had now", "shard", rep.Shard, "err", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(debtRetry):
@@ -251,18 +242,18 @@ func (r *replica) mayRestore() bool {
 	if r.unrestored != nil {
 		return !errors.Is(r.unrestored, directory.ErrNoRoster) && r.n.cfg.Chunks.Lacks(0) == 0
 	}
-	return r.shard != ident.CircleShard && r.n.holdsAlone(r.shard, *cmp.Or(r.standIn, r).members.Load())
+	return r.Shard != ident.CircleShard && r.n.holdsAlone(r.Shard, *cmp.Or(r.standIn, r).Members())
 }
 
 // fetchState brings a copy of the state that joins the log here.
 func (n *Node) fetchState(ctx context.Context, rep *replica, path string) (uint64, error) {
-	first, err := rep.log.FirstIndex()
+	first, err := rep.Log.FirstIndex()
 	if err != nil {
 		return 0, err
 	}
 	last := errors.New("no other house holds it")
-	for _, box := range n.sortedByRTT(n.keepersOf(rep.shard)) {
-		index, err := n.fetchStateOf(ctx, box, stateCall{Shard: rep.shard, AtLeast: first - 1}, path)
+	for _, box := range n.sortedByRTT(n.keepersOf(rep.Shard)) {
+		index, err := n.fetchStateOf(ctx, box, stateCall{Shard: rep.Shard, AtLeast: first - 1}, path)
 		if err == nil {
 			return index, nil
 		}
@@ -282,29 +273,28 @@ func (n *Node) keepersOf(shard ident.ShardID) []ident.BoxID {
 
 // rebuilt goes on with a fetched state; on the loop.
 func (n *Node) rebuilt(rep *replica, path string, index uint64) {
-	if n.replica(rep.shard) != rep {
+	if n.replica(rep.Shard) != rep {
 		return // its space was removed meanwhile
 	}
-	err := inOrder([]func() error{
+	err := disk.InOrder([]func() error{
 		func() error { return n.keepLogged(rep, path) },
-		func() error { return rep.beginReset(index) },
-		func() error { return rep.state.Replace(path) },
+		func() error { return rep.Install(path, index) },
 	})
-	if err = errors.Join(err, rep.state.Close()); err != nil {
-		n.trouble(rep.shard, fmt.Errorf("%w: %w", errUnhealed, err))
+	if err = errors.Join(err, rep.State.Close()); err != nil {
+		n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
 		n.endGroup(rep)
-		n.openLater(rep, rep.id, restoreRetry)
+		n.openLater(rep, rep.ID, restoreRetry)
 		return
 	}
-	n.log.Info("state fetched again", "shard", rep.shard, "index", index)
-	n.mended(rep.shard, mends{states: 1})
-	n.replaceReplica(rep, rep.id)
+	n.log.Info("state fetched again", "shard", rep.Shard, "index", index)
+	n.mended(rep.Shard, mends{states: 1})
+	n.replaceReplica(rep, rep.ID)
 }
 
 // keepLogged puts into the journal what the log here has and the state that was fetched has not decided: it is of
 // another era, perhaps, and the log is about to begin anew.
 func (n *Node) keepLogged(rep *replica, path string) error {
-	if rep.shard == ident.CircleShard {
+	if rep.Shard == ident.CircleShard {
 		return nil
 	}
 	theirs, err := kv.Open(path)
@@ -312,10 +302,10 @@ func (n *Node) keepLogged(rep *replica, path string) error {
 		return err
 	}
 	defer theirs.Close()
-	if o, err := rep.over(theirs); err != nil || o.logGoesOn() {
+	if o, err := rep.Over(theirs); err != nil || o.LogGoesOn() {
 		return err
 	}
-	ws, err := n.logged(rep)
+	ws, err := n.logged(rep.Replica)
 	if err != nil {
 		return err
 	}
@@ -323,5 +313,5 @@ func (n *Node) keepLogged(rep *replica, path string) error {
 		ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return catalog.View{Reader: r}.Decided(w.ID) })
 		return nil
 	})
-	return errors.Join(err, n.keepReadable(rep.shard, ws))
+	return errors.Join(err, n.keepReadable(rep.Shard, ws))
 }

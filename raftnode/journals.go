@@ -24,7 +24,7 @@ func (n *Node) journalPaths(id ident.ShardID) journal.Paths {
 	return journal.Paths{
 		filepath.Join(n.journalDir(), id.String()+statedir.DotDB),
 		filepath.Join(n.cfg.Dir, statedir.Chunks, id.String()+statedir.DotJournal),
-		filepath.Join(n.cfg.Dir, statedir.Shards, id.String()+statedir.DotJournal),
+		n.folder.Path(id.String() + statedir.DotJournal),
 	}
 }
 
@@ -219,7 +219,7 @@ func (n *Node) GiveUpDamaged() error {
 
 func (n *Node) removeDamaged(d DamagedJournal) error {
 	if d.branch {
-		return onefile.Remove(filepath.Join(n.cfg.Dir, statedir.Shards, d.File))
+		return onefile.Remove(n.folder.Path(d.File))
 	}
 	return n.asidePaths(d.File).Remove(n.cfg.FS)
 }

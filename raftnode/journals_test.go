@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
 )
@@ -133,7 +134,7 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 			Op: catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1},
 		})
 	}
-	theirs, err := kv.Open(s.n.theirsPath(rep.shard))
+	theirs, err := kv.Open(s.n.folder.ShardPath(rep.Shard, statedir.DotTheirs))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,7 +143,7 @@ func (n *lone) worn(id ident.ShardID) {
 	done := make(chan error, 1)
 	g.rep.work.put(func() {
 		g.rep.flushNow()
-		done <- n.log.Compact(id, appliedIndex(g.rep.state)-2)
+		done <- n.log.Compact(id, g.rep.Applied()-2)
 	})
 	if err := <-done; err != nil {
 		n.t.Fatal(err)

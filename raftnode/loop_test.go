@@ -20,6 +20,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/member"
 	"redhen/raftnode/vfs"
@@ -29,7 +30,7 @@ func TestAReplicaThatWasGivenUpWritesNothingMore(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
 		n.do(func() {
-			if err := g.rn.Propose(entry{Kind: entryWrite, Body: []byte("x")}.encode()); err != nil {
+			if err := g.rn.Propose(entry.Entry{Kind: entry.Write, Body: []byte("x")}.Encode()); err != nil {
 				t.Error(err)
 			}
 			g.touch()
@@ -113,9 +114,9 @@ func TestWhatRaftCannotTakeStopsOneShardOnly(t *testing.T) {
 func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
-		for name, e := range map[string]entry{
-			"too many holders": {Kind: entryWrite, Holders: make([]ident.ReplicaID, member.Max+1)},
-			"too large":        {Kind: entryWrite, Body: make([]byte, maxEntry)},
+		for name, e := range map[string]entry.Entry{
+			"too many holders": {Kind: entry.Write, Holders: make([]ident.ReplicaID, member.Max+1)},
+			"too large":        {Kind: entry.Write, Body: make([]byte, entry.Max)},
 		} {
 			n.do(func() {
 				if err := n.propose(7, n.cfg.Box, e); err == nil {

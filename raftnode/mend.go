@@ -119,7 +119,7 @@ func (r *replica) neededOf(ctx context.Context, lost []chunk.Hash) (needed []chu
 // eachNeeded calls take with the chunks that the state here needs, with some more than once.
 func (r *replica) eachNeeded(ctx context.Context, take func(chunk.Hash)) {
 	var listed []manifest.Content
-	err := r.state.View(func(rd kv.Reader) error {
+	err := r.State.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Contents() {
 			for _, h := range c.Chunks {
 				take(h)
@@ -131,7 +131,7 @@ func (r *replica) eachNeeded(ctx context.Context, take func(chunk.Hash)) {
 		return nil
 	})
 	if err != nil {
-		r.n.trouble(r.shard, err)
+		r.n.trouble(r.Shard, err)
 	}
 	for _, c := range listed {
 		for h, err := range manifest.Walk(ctx, c, r.n.getLocal) {
@@ -166,16 +166,16 @@ func (n *Node) checkLists(ctx context.Context) (read, bad int) {
 // check verifies the state file and its second copy. The replica of a bad one is opened anew (openState).
 // Where both are good, what was set aside is not needed any more.
 func (r *replica) check(ctx context.Context) error {
-	err := r.state.Check(ctx)
+	err := r.State.Check(ctx)
 	// mutant: never check the second copy
 	if err == nil {
 		err = r.checkSecond(ctx)
 	}
 	if err == nil {
-		err = r.dropAsides(0)
+		err = r.DropDamaged(0)
 	}
 	if err != nil {
-		r.n.log.Warn("check state", "shard", r.shard, "err", err)
+		r.n.log.Warn("check state", "shard", r.Shard, "err", err)
 	}
 	return err
 }
@@ -203,7 +203,7 @@ func (n *Node) anyHeard(boxes []ident.BoxID) bool {
 // what is not. Unlike a rescan it leaves the replica whole until something is missing.
 func (d *debt) audit(ctx context.Context) {
 	var contents []manifest.Content
-	err := d.rep.state.View(func(r kv.Reader) error {
+	err := d.rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).Contents() {
 			if len(c.Chunks) > 0 {
 				contents = append(contents, c)
@@ -212,7 +212,7 @@ func (d *debt) audit(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		d.rep.n.trouble(d.rep.shard, err)
+		d.rep.n.trouble(d.rep.Shard, err)
 		return
 	}
 	for _, c := range contents {

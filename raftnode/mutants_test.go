@@ -60,7 +60,7 @@ var mutants = []mutant{
 	{name: "overwrite the rival", story: two, quick: true,
 		does: `if there { t.putContent(e.Node, *t.op.Content); e.Size, e.Version = t.op.Content.Size, t.w.ID; t.rewrite(e); return t.at(Done, e) }`},
 	{name: "one replica switches one entry too late", story: circles, quick: true,
-		does: `if r.id%3 == 0 && w.Level > (catalog.View{Reader: tx}).Level() && firstTime(r) { w = w.For(1) }`},
+		does: `if w.Level > (catalog.View{Reader: tx}).Level() && firstTime(w.ID) { w = w.For(1) }`},
 	{name: "forget what was promised", story: two,
 		does: `w.Promised = false; return w.For(level)`},
 	{name: "a folder's digest without what waits here", story: two, does: `open = catalog.Digest{}`},

@@ -15,19 +15,18 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
@@ -101,6 +100,7 @@ type Node struct {
 	log      *slog.Logger
 	exchange *exchange.Exchange
 	machine  directory.Machine
+	folder   *disk.Folder
 	mail     *mail
 	tallies  *tallies
 	walls    walls
@@ -121,7 +121,7 @@ type Node struct {
 	mu       sync.Mutex // guards what follows
 	replicas map[ident.ShardID]*replica
 	spaces   map[ident.ShardID]*Space
-	waiting  map[awaited][]chan result
+	waiting  map[awaited][]chan entry.Result
 	houses   map[ident.BoxID]ident.HouseID
 	known    map[ident.BoxID]bool // active boxes, by the roster
 	met      []roster.Box         // see Meet
@@ -182,7 +182,7 @@ func newNode(cfg Config) (*Node, error) {
 		outSize:  map[ident.BoxID]int{},
 		replicas: map[ident.ShardID]*replica{},
 		spaces:   map[ident.ShardID]*Space{},
-		waiting:  map[awaited][]chan result{},
+		waiting:  map[awaited][]chan entry.Result{},
 		houses:   map[ident.BoxID]ident.HouseID{},
 		known:    map[ident.BoxID]bool{},
 		news:     make(chan struct{}),
@@ -193,6 +193,10 @@ func newNode(cfg Config) (*Node, error) {
 		heard:    map[ident.BoxID]time.Time{},
 		started:  make(chan struct{}),
 	}
+	n.folder = &disk.Folder{
+		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: knownCircle{n}, Logger: cfg.Logger, Now: cfg.Now,
+		Applier: entry.Applier{Directory: &n.machine, HouseOf: n.houseOf},
+	}
 	n.opened = n.now()
 	n.life, n.end = context.WithCancel(context.Background())
 	for _, b := range cfg.Known {
@@ -202,64 +206,6 @@ func newNode(cfg Config) (*Node, error) {
 	var err error
 	n.exchange, err = exchange.New(exchange.Config{Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now})
 	return n, err
-}
-
-// openAll opens the replicas and the journals found on disk.
-func (n *Node) openAll() error {
-	dir := filepath.Join(n.cfg.Dir, statedir.Shards)
-	if err := errors.Join(vfs.OS{}.MkdirAll(dir), n.cfg.FS.MkdirAll(n.journalDir())); err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	if err := n.resumeWay(); err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	// What an earlier run did to the names is on the disk before anything builds on it.
-	if err := errors.Join(n.dropUnfounded(), n.noteNumberless(), n.dropGivenUp(), onefile.SyncNames(dir)); err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	files, err := os.ReadDir(dir)
-	if err == nil {
-		err = n.openMissingCircle()
-	}
-	if err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	for _, f := range files {
-		if strings.Contains(f.Name(), statedir.DotDB+statedir.DotSnapshot) {
-			os.Remove(filepath.Join(dir, f.Name()))
-		}
-		if shard, id, ok := parseStateName(f.Name()); ok {
-			if err := n.openOne(shard, id); err != nil {
-				return err
-			}
-		}
-	}
-	if err := errors.Join(n.openMissingSpaces(), n.dropOldSeconds()); err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	if err := n.openBranches(); err != nil {
-		return err
-	}
-	if err := n.openJournals(); err != nil {
-		return err
-	}
-	return n.openTails()
-}
-
-func (n *Node) openOne(shard ident.ShardID, id ident.ReplicaID) error {
-	if n.replicas[shard] != nil {
-		return fmt.Errorf("open node: two replicas of shard %s", shard)
-	}
-	id, err := n.resumeEra(shard, id)
-	if err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	rep, err := n.openFound(shard, id)
-	if err != nil {
-		return fmt.Errorf("open node: %w", err)
-	}
-	n.replicas[shard] = rep
-	return n.useNumber(shard, id)
 }
 
 func (n *Node) now() time.Time { return n.cfg.Now() }
@@ -444,18 +390,18 @@ func (n *Node) startGroup(rep *replica) error {
 	if err != nil {
 		return err
 	}
-	n.groups[rep.shard] = g
+	n.groups[rep.Shard] = g
 	rep.enter(running)
 	n.heedLoss(rep)
 	if voters := g.mem.Voters(); len(voters) == 1 && voters[0] == g.id {
 		if err := g.rn.Campaign(); err != nil { // nobody else could win
-			return fmt.Errorf("start raft of shard %s: %w", rep.shard, err)
+			return fmt.Errorf("start raft of shard %s: %w", rep.Shard, err)
 		}
-	} else if len(voters) > 0 && voters[0] == g.id && appliedIndex(rep.state) == 1 {
+	} else if len(voters) > 0 && voters[0] == g.id && rep.Applied() == 1 {
 		g.eager = electionTicks
 	}
 	n.spawn(rep.run)
-	if rep.shard != ident.CircleShard {
+	if rep.Shard != ident.CircleShard {
 		n.spawn(func(context.Context) { rep.debt.run(rep.life) })
 		rep.debt.kick()
 	}
@@ -465,7 +411,7 @@ func (n *Node) startGroup(rep *replica) error {
 
 // groupOf returns the group that drives rep, nil when it was given up.
 func (n *Node) groupOf(rep *replica) *group {
-	if g := n.groups[rep.shard]; g != nil && g.rep == rep {
+	if g := n.groups[rep.Shard]; g != nil && g.rep == rep {
 		return g
 	}
 	return nil
@@ -529,8 +475,8 @@ func (n *Node) leadsAny() bool {
 // close ends what Open opened. No task runs any more.
 func (n *Node) close() {
 	for _, rep := range n.replicas {
-		if err := rep.state.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.shard, "err", err)
+		if err := rep.State.Close(); err != nil {
+			n.log.Warn("close state", "shard", rep.Shard, "err", err)
 		}
 	}
 	for _, b := range n.branches {

@@ -1,16 +1,15 @@
 package raftnode
 
 import (
-	"encoding/binary"
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"strings"
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
+	"redhen/raftnode/disk"
 	"redhen/raftnode/kv"
 )
 
@@ -25,38 +24,26 @@ func (n *Node) openFound(shard ident.ShardID, id ident.ReplicaID) (*replica, err
 	}
 	if note, ok := r.unnotedEra(); ok {
 		defer r.end()
-		if err := n.carryOver(r, note); err != nil {
+		if err := n.carryOver(r.Replica, note); err != nil {
 			return nil, err
 		}
 		return openReplica(n, shard, note.New)
 	}
-	n.checkUsed(r)
+	n.folder.CheckUsed(r.Replica)
 	return r, nil
-}
-
-// checkUsed makes the note of used numbers that of the replica which is here, unless it is known to be right.
-// One that is too low would let a replica vote twice; one that is too high would let none begin.
-func (n *Node) checkUsed(r *replica) {
-	path := n.numberPath(r.shard)
-	if _, ok := onefile.Checked(path, 8); ok && n.usedNumber(r.shard) >= r.id {
-		return
-	}
-	if err := onefile.Keep(path, binary.BigEndian.AppendUint64(nil, uint64(r.id))); err != nil {
-		n.log.Warn("note of used numbers", "shard", r.shard, "err", err) // a full disk: the next start tries again
-	}
 }
 
 // unnotedEra returns the note of an era which the state has entered while its name is still that of before.
 func (r *replica) unnotedEra() (eraNote, bool) {
-	m := r.members.Load()
+	m := r.Members()
 	id := m.ReplicaOf(r.n.cfg.Box)
-	return eraNote{Old: r.id, New: id, Era: m.Era}, m.Era > 0 && id > r.id && m.Alone(id)
+	return eraNote{Old: r.ID, New: id, Era: m.Era}, m.Era > 0 && id > r.ID && m.Alone(id)
 }
 
 // wayToGo returns the note that this box gives way, if one stands and can be followed. Else it is done
 // already, or the box is still on its branch, and will give way anew.
 func (n *Node) wayToGo() (w way, ok bool) {
-	b, err := onefile.Kept(n.wayPath(), maxWay)
+	b, err := onefile.Kept(n.folder.Path(statedir.Way), maxWay)
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, false
 	}
@@ -64,7 +51,7 @@ func (n *Node) wayToGo() (w way, ok bool) {
 		err = wire.Unmarshal(b, &w)
 	}
 	n.dropDamagedTheirs()
-	old := fileThere(n.statePath(ident.CircleShard, w.Old)) || fileThere(n.branchPath(ident.CircleShard, w.Old))
+	old := disk.Exists(n.folder.Replica(ident.CircleShard, w.Old).Path) || disk.Exists(n.folder.Replica(ident.CircleShard, w.Old).BranchPath())
 	ok = err == nil && old && n.theirsCount(w.New)
 	if !ok {
 		n.log.Warn("note of the way is not followed", "err", err)
@@ -74,10 +61,10 @@ func (n *Node) wayToGo() (w way, ok bool) {
 
 // turnBack takes the box's own records of the circle up again, if giving way had put them aside and no others in their place.
 func (n *Node) turnBack() error {
-	if !fileThere(n.wayPath()) && !fileThere(n.theirsPath(ident.CircleShard)) {
+	if !disk.Exists(n.folder.Path(statedir.Way)) && !disk.Exists(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs)) {
 		return nil
 	}
-	circle := filepath.Join(n.cfg.Dir, statedir.Shards, ident.CircleShard.String()+"-*")
+	circle := n.folder.Path(ident.CircleShard.String() + "-*")
 	states, _ := statedir.Glob(circle + statedir.DotDB) // the patterns are good ones
 	branches, _ := statedir.Glob(circle + statedir.DotBranch)
 	if len(states) > 0 || len(branches) != 1 {
@@ -88,7 +75,7 @@ func (n *Node) turnBack() error {
 
 // theirsCount reports whether fetched records of the circle are here that count this box under a number.
 func (n *Node) theirsCount(id ident.ReplicaID) (counted bool) {
-	if !fileThere(n.theirsPath(ident.CircleShard)) {
+	if !disk.Exists(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs)) {
 		return false
 	}
 	err := n.withTheirs(ident.CircleShard, func(theirs *kv.Store) error {
@@ -103,7 +90,7 @@ func (n *Node) theirsCount(id ident.ReplicaID) (counted bool) {
 
 // dropDamagedTheirs removes fetched states that do not open. A space without one is compared later.
 func (n *Node) dropDamagedTheirs() {
-	files, _ := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs)) // the pattern is a good one
+	files, _ := statedir.Glob(n.folder.Path("*" + statedir.DotTheirs)) // the pattern is a good one
 	for _, path := range files {
 		theirs, err := kv.Open(path)
 		if err == nil {

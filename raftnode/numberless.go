@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -10,28 +9,25 @@ import (
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
 )
 
 // A box that was in a circle and has lost its states with the notes beside them does not know which numbers
 // it has used. The others tell it under which ones they count it, and it takes all of those for used: none of
 // them begins as if it had never voted (createAgain).
 
-func (n *Node) numberlessPath() string {
-	return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Numberless)
-}
-
 // noteNumberless notes that durably, before the circle's shard is here again and hides it.
 func (n *Node) noteNumberless() error {
-	states, err := n.stateFiles()
-	if err != nil || n.cfg.Remains != OfCircle || len(states) > 0 && states[0].shard == ident.CircleShard || n.usedNumber(ident.CircleShard) > 0 {
+	states, err := n.folder.Find(statedir.DotDB)
+	if err != nil || n.cfg.Remains != OfCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || n.folder.Used(ident.CircleShard) > 0 {
 		return err
 	}
-	return onefile.Replace(n.numberlessPath(), []byte("this box does not know which numbers it has used\n"))
+	return onefile.Replace(n.folder.Path(statedir.Numberless), []byte("this box does not know which numbers it has used\n"))
 }
 
 // useCounted takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
 func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) error {
-	if !fileThere(n.numberlessPath()) || len(placements) == 0 {
+	if !disk.Exists(n.folder.Path(statedir.Numberless)) || len(placements) == 0 {
 		return nil
 	}
 	for shard, p := range placements {
@@ -39,15 +35,15 @@ func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) erro
 		if n.replica(shard) != nil {
 			continue
 		}
-		if err := n.useNumber(shard, numberOf(p, n.cfg.Box)); err != nil {
+		if err := n.folder.Use(shard, numberOf(p, n.cfg.Box)); err != nil {
 			return err
 		}
 	}
 	rep := n.replica(ident.CircleShard)
-	if last, err := rep.log.LastIndex(); err != nil || appliedIndex(rep.state) < last {
+	if last, err := rep.Log.LastIndex(); err != nil || rep.Applied() < last {
 		return err // its log may tell of more
 	}
-	return onefile.Remove(n.numberlessPath())
+	return onefile.Remove(n.folder.Path(statedir.Numberless))
 }
 
 // findCircle asks the others, until a box that was in a circle holds a replica of its shard again.
@@ -79,7 +75,7 @@ func (n *Node) holdAsCounted(ctx context.Context) error {
 	if err := n.borrowRecords(ctx, id, n.renewOffers(ctx)); err != nil {
 		return err
 	}
-	if err := n.useNumber(ident.CircleShard, id); err != nil {
+	if err := n.folder.Use(ident.CircleShard, id); err != nil {
 		return err
 	}
 	return n.begin(ctx, ident.CircleShard, id, nil)
@@ -97,7 +93,7 @@ func (n *Node) borrowRecords(ctx context.Context, id ident.ReplicaID, from []ide
 	if err := n.fetchCopy(ctx, ident.CircleShard, from, id); err != nil {
 		return err
 	}
-	return onefile.Rename(n.theirsPath(ident.CircleShard), n.statePath(ident.CircleShard, id))
+	return onefile.Rename(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs), n.folder.Replica(ident.CircleShard, id).Path)
 }
 
 // renewOffers has the others offer the circle's records as they have them now, and returns those who have the

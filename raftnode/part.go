@@ -11,6 +11,8 @@ import (
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 )
 
@@ -24,17 +26,17 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 		return
 	}
 	n, rep := g.n, g.rep
-	n.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", appliedIndex(rep.state))
+	n.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.Applied())
 	move(&g.standing, parted)
 	rep.publish(g)
-	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.theirsPath(g.shard)}
+	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.folder.ShardPath(g.shard, statedir.DotTheirs)}
 	n.spawn(func(context.Context) {
 		var err error
 		for range 3 { // a count is told only once
-			if _, err = n.fetchStateOf(rep.life, from, stateCall{Shard: rep.shard, AtLeast: atLeast}, p.state); err == nil {
+			if _, err = n.fetchStateOf(rep.life, from, stateCall{Shard: rep.Shard, AtLeast: atLeast}, p.state); err == nil {
 				break
 			}
-			n.log.Info("cannot compare yet", "shard", rep.shard, "err", err)
+			n.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
 			pause(rep.life, retryMax)
 		}
 		n.mail.put(func() {
@@ -55,32 +57,32 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 // leaves the replica as it was, one after it without its log.
 func (n *Node) changeSides(rep *replica, p place) {
 	n.endGroup(rep)
-	n.endWork(rep, func() error { return inOrder(n.sideSteps(rep, p)) }, func(err error) {
+	n.endWork(rep, func() error { return disk.InOrder(n.sideSteps(rep, p)) }, func(err error) {
 		if err != nil { // the disk is full, perhaps
 			n.tryAgain(rep, err)
 			return
 		}
-		n.log.Info("goes on with the state of the others", "shard", rep.shard)
-		n.trouble(rep.shard, nil)
-		n.mended(rep.shard, mends{partings: 1})
-		n.replaceReplica(rep, rep.id)
+		n.log.Info("goes on with the state of the others", "shard", rep.Shard)
+		n.trouble(rep.Shard, nil)
+		n.mended(rep.Shard, mends{partings: 1})
+		n.replaceReplica(rep, rep.ID)
 	})
 }
 
 func (n *Node) sideSteps(rep *replica, p place) []func() error {
-	return append([]func() error{func() error { return n.branchOff(rep) }, rep.noteLost}, n.anewSteps(rep, p)...)
+	return append([]func() error{func() error { return n.branchOff(rep) }, rep.NoteLost}, n.anewSteps(rep, p)...)
 }
 
 // branchOff makes a branch of all that a replica has. That gets a number of its own: the replica may part again
 // before it is home. What only it has is in the journal first, so that readers here never miss it.
 func (n *Node) branchOff(rep *replica) error {
 	// mutant: give way without a branch
-	id := newNumberAfter(rep.id)
-	path, half := n.branchPath(rep.shard, id), n.theirsPath(rep.shard)+statedir.DotMine // a start removes the half
+	id := newNumberAfter(rep.ID)
+	path, half := n.folder.Replica(rep.Shard, id).BranchPath(), n.folder.ShardPath(rep.Shard, statedir.DotTheirs)+statedir.DotMine // a start removes the half
 	if err := n.lastWords(rep, id); err != nil {
 		return err
 	}
-	if _, err := rep.state.Copy(half); err != nil {
+	if _, err := rep.State.Copy(half); err != nil {
 		return err
 	}
 	if err := onefile.Rename(half, path); err != nil {
@@ -91,14 +93,14 @@ func (n *Node) branchOff(rep *replica) error {
 
 // lastWords brings a state to the end of its log, and puts into the journal what the fetched one lacks.
 func (n *Node) lastWords(rep *replica, branch ident.ReplicaID) error {
-	err := n.keepOwn(rep.shard)
-	if err == nil && rep.logGoesOn() {
-		err = rep.applyTail()
+	err := n.keepOwn(rep.Shard)
+	if err == nil && rep.LogGoesOn() {
+		err = rep.ApplyTail()
 	}
-	if err = errors.Join(err, rep.state.Flush()); err != nil || rep.shard == ident.CircleShard {
+	if err = errors.Join(err, rep.State.Flush()); err != nil || rep.Shard == ident.CircleShard {
 		return err
 	}
-	return n.withTheirs(rep.shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, branch, theirs) })
+	return n.withTheirs(rep.Shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, branch, theirs) })
 }
 
 // parted reports whether the state here is about to become a branch.
@@ -110,7 +112,7 @@ func (r *replica) parted() bool {
 // offerDropped offers the writes again that raft is about to take out of the log here. It believes that
 // nobody was answered; but their leader may have been, by this box, and have forgotten. They count once.
 func (g *group) offerDropped(m *pb.Message) {
-	from := appliedIndex(g.rep.state) + 1
+	from := g.rep.Applied() + 1
 	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
 		if len(entries) == 0 {
 			return
@@ -118,8 +120,8 @@ func (g *group) offerDropped(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.rep.entriesFrom(from, func(e *pb.Entry) error { // what cannot be read, its author may have
-		if w, ok := writeOf(e); ok && w.Op.Kind != catalog.Tidy {
+	_ = g.rep.Entries(from, func(e *pb.Entry) error { // what cannot be read, its author may have
+		if w, ok := entry.WriteOf(e); ok && w.Op.Kind != catalog.Tidy {
 			ws = append(ws, w)
 		}
 		return nil

@@ -136,7 +136,7 @@ func (s *Space) Fits(ctx context.Context, author ident.AccountID, size int64) er
 // hasOfSize reports whether the space has a content of just that size: the same bytes need no room again.
 func (s *Space) hasOfSize(size int64) (has bool) {
 	rep := s.here()
-	return rep != nil && rep.state.View(func(r kv.Reader) error {
+	return rep != nil && rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).Contents() {
 			if has = c.Size == size; has {
 				break

@@ -116,6 +116,6 @@ func (n *Node) endGroup(rep *replica) {
 	if rep.in().waits() {
 		n.spawn(rep.run)
 	}
-	delete(n.groups, rep.shard)
+	delete(n.groups, rep.Shard)
 	rep.enter(ending)
 }

@@ -24,7 +24,7 @@ const maxLeft = 4
 
 // poolAfter is the time before each try; long when the last was in vain.
 func (r *replica) poolAfter() time.Duration {
-	if r.pooled != nil {
+	if r.pooled {
 		return time.Hour
 	}
 	return restoreRetry
@@ -33,7 +33,7 @@ func (r *replica) poolAfter() time.Duration {
 // pool has a stateless replica opened anew with the files of the other holders, if all have said that they
 // wait, too, and this one goes first.
 func (n *Node) pool(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(n.keepersOf(rep.shard), maps.Values(cmp.Or(rep.standIn, rep).members.Load().Boxes)), n.others()
+	boxes, active := slices.AppendSeq(n.keepersOf(rep.Shard), maps.Values(cmp.Or(rep.standIn, rep).Members().Boxes)), n.others()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
 	if len(boxes) == 0 || n.Level() < 2 {
@@ -43,17 +43,17 @@ func (n *Node) pool(ctx context.Context, rep *replica) bool {
 	for _, box := range boxes {
 		var r stateReply
 		try, end := context.WithTimeout(ctx, callFor)
-		err := n.call(try, box, serviceState, stateCall{Shard: rep.shard, Left: true}, &r)
-		if end(); err != nil || !r.Have || len(r.Left) > maxLeft || cmp.Or(r.End.compare(rep.logEnd()), cmp.Compare(n.cfg.Box, box)) > 0 {
+		err := n.call(try, box, serviceState, stateCall{Shard: rep.Shard, Left: true}, &r)
+		if end(); err != nil || !r.Have || len(r.Left) > maxLeft || cmp.Or(r.End.Compare(rep.LogEnd()), cmp.Compare(n.cfg.Box, box)) > 0 {
 			return false
 		}
 		left = append(left, r.Left...)
 	}
 	paths := make([]string, len(left))
 	for i, ref := range left {
-		paths[i] = fmt.Sprintf("%s%sleft%d", rep.path, statedir.DotSnapshot, i) // a start removes it
+		paths[i] = fmt.Sprintf("%s%sleft%d", rep.Path, statedir.DotSnapshot, i) // a start removes it
 		if err := n.exchange.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
-			n.log.Warn("fetch what is left of a state", "shard", rep.shard, "err", err)
+			n.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
 			return false
 		}
@@ -69,15 +69,15 @@ func (n *Node) pool(ctx context.Context, rep *replica) bool {
 func (r *replica) offerLeft() stateReply {
 	phase := r.in()
 	if !phase.waits() {
-		return stateReply{Have: phase == running && appliedIndex(r.state) == 0}
+		return stateReply{Have: phase == running && r.Applied() == 0}
 	}
 	reply := stateReply{Have: true}
 	if phase == stateless {
-		reply.End = r.logEnd()
+		reply.End = r.LogEnd()
 	}
-	paths := append([]string{r.secondPath()}, r.asides()...)
-	if appliedIndex(r.state) > 0 { // an empty one would say that no record is missing
-		paths = slices.Insert(paths, 0, r.path)
+	paths := append([]string{r.Path + statedir.DotSecond}, r.Damaged()...)
+	if r.Applied() > 0 { // an empty one would say that no record is missing
+		paths = slices.Insert(paths, 0, r.Path)
 	}
 	for _, path := range paths[:min(len(paths), maxLeft)] {
 		if size, hash, err := kv.HashFile(path); err == nil {

@@ -9,6 +9,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 )
 
@@ -64,23 +65,23 @@ func (s *Space) takes(p *pending, out catalog.Outcome) bool {
 
 // makesGood keeps a promise by the means of level 1, which refuses a Put all the same: it restores the bytes, and
 // puts that result in the place of the refusal. It is false while that is not decided.
-func (s *Space) makesGood(ctx context.Context, p *pending, res *result) bool {
+func (s *Space) makesGood(ctx context.Context, p *pending, res *entry.Result) bool {
 	// mutant: no promises at level 1
-	if !res.write.Status.Refused() || res.write.Node == catalog.Root || !s.binds(p) {
+	if !res.Write.Status.Refused() || res.Write.Node == catalog.Root || !s.binds(p) {
 		return true
 	}
 	w := catalog.Write{
 		ID: p.write.ID, Author: p.write.Author, Time: p.write.Time, Where: p.write.Where,
-		Op: catalog.Op{Kind: catalog.Restore, Node: res.write.Node},
+		Op: catalog.Op{Kind: catalog.Restore, Node: res.Write.Node},
 	}
 	w.ID.Inc ^= 1 << 62 // an ID that follows from the write's: once, however often that comes back
 	restored, err := s.offer(ctx, w.For(s.level()))
-	if err != nil || restored.again() {
+	if err != nil || restored.Again() {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	*res, p.status = restored, restored.write.Status
+	*res, p.status = restored, restored.Write.Status
 	return true
 }
 

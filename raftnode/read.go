@@ -341,8 +341,8 @@ func (s *Space) answerHere(rep *replica, q readCallOf) (r readReply, err error) 
 		return err
 	})
 	if old {
-		_, term := rep.state.Applied()
-		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.members.Load().Era, term)))
+		_, term := rep.State.Applied()
+		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.Members().Era, term)))
 	}
 	return r, err
 }
@@ -445,8 +445,8 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (appl
 	switch {
 	case q.Any:
 		return 0, nil
-	case q.Index > rep.logEnd().Index && s.Barrier(ctx) == nil: // nothing newer was decided, but on a branch
-		return appliedIndex(rep.state), nil
+	case q.Index > rep.LogEnd().Index && s.Barrier(ctx) == nil: // nothing newer was decided, but on a branch
+		return rep.Applied(), nil
 	case q.Index > 0 && rep.reach(ctx, q.Index) != nil:
 		return 0, errBehind
 	case q.Index > 0:
@@ -455,7 +455,7 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (appl
 	if s.Barrier(ctx) != nil {
 		return 0, nil
 	}
-	return appliedIndex(rep.state), nil
+	return rep.Applied(), nil
 }
 
 // answerTo answers another box as its own replica would, with what it accepted on top.
@@ -536,7 +536,7 @@ func (r *replica) showsDecided(ctx context.Context) error {
 func (r *replica) reach(ctx context.Context, index uint64) error {
 	for {
 		change := r.changes()
-		if appliedIndex(r.state) >= index {
+		if r.Applied() >= index {
 			return nil
 		}
 		if err := r.failure(); err != nil {

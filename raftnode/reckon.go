@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 )
 
 // reckoning is what a replica of a space knows of its catalog without reading it: its level,
@@ -82,7 +83,7 @@ func (g *group) stamp(body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !ofEra(w.ID.Inc, g.mem.Era) {
+	if !entry.OfEra(w.ID.Inc, g.mem.Era) {
 		w.Floor = 0
 	}
 	w.Now = g.rep.clock().Time

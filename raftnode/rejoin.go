@@ -8,6 +8,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
+	"redhen/raftnode/disk"
 )
 
 // ErrDecides says that this box decides for the circle, alone: the others, who went on without it, come home to it.
@@ -45,11 +46,11 @@ func (n *Node) mayRejoin(id ident.ReplicaID) (there bool, err error) {
 	switch {
 	case rep == nil:
 		return false, ErrNoCircle
-	case rep.id == id: // its log was lost, and it found its place by itself
+	case rep.ID == id: // its log was lost, and it found its place by itself
 		return true, nil
-	case id <= n.usedNumber(rep.shard):
+	case id <= n.folder.Used(rep.Shard):
 		return false, fmt.Errorf("replica %d: that number was used here", id)
-	case rep.votesAlone() && !errors.Is(rep.failure(), ErrLogLost):
+	case rep.VotesAlone() && !errors.Is(rep.failure(), ErrLogLost):
 		return false, ErrDecides
 	}
 	return false, nil
@@ -62,11 +63,11 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 		return
 	}
 	g, rep := n.groups[ident.CircleShard], n.replica(ident.CircleShard)
-	steps := func(rep *replica) error { return inOrder(n.homeSteps(rep, id)) }
+	steps := func(rep *replica) error { return disk.InOrder(n.homeSteps(rep, id)) }
 	moved := func(err error) {
 		if err == nil {
 			n.log.Info("back in the circle", "replica", id)
-			err = n.openBranch(branchPath(rep))
+			err = n.openBranch(rep.BranchPath())
 		}
 		then(err)
 	}
@@ -87,10 +88,10 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 // homeSteps put the others' records in the place of those here, under a new number. After a power cut between two of
 // them the box comes home again.
 func (n *Node) homeSteps(rep *replica, id ident.ReplicaID) []func() error {
-	p := place{id: id, state: n.theirsPath(rep.shard)}
+	p := place{id: id, state: n.folder.ShardPath(rep.Shard, statedir.DotTheirs)}
 	return append([]func() error{
 		func() error { return n.keepRecords(rep) },
-		rep.noteLost, // their records and the log here are no pair: after a power cut in between, the log counts no more
+		rep.NoteLost, // their records and the log here are no pair: after a power cut in between, the log counts no more
 	}, n.anewSteps(rep, p)...)
 }
 
@@ -98,17 +99,17 @@ func (n *Node) homeSteps(rep *replica, id ident.ReplicaID) []func() error {
 // in between, both are there, and the branch stays as it is: what is beside it may be the others' by then. What was
 // decided alone stands in the log, too; other entries may never have been decided, and stay behind.
 func (n *Node) keepRecords(rep *replica) error {
-	if fileThere(branchPath(rep)) {
+	if disk.Exists(rep.BranchPath()) {
 		return nil
 	}
-	if rep.votesAlone() && rep.logGoesOn() {
-		if err := rep.applyTail(); err != nil {
+	if rep.VotesAlone() && rep.LogGoesOn() {
+		if err := rep.ApplyTail(); err != nil {
 			return err
 		}
 	}
-	half := n.theirsPath(rep.shard) + statedir.DotMine // a start removes it
-	if _, err := rep.state.Copy(half); err != nil {
+	half := n.folder.ShardPath(rep.Shard, statedir.DotTheirs) + statedir.DotMine // a start removes it
+	if _, err := rep.State.Copy(half); err != nil {
 		return err
 	}
-	return onefile.Rename(half, branchPath(rep))
+	return onefile.Rename(half, rep.BranchPath())
 }

@@ -18,6 +18,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/raftlog"
@@ -53,7 +54,7 @@ func RemainsIn(dir string, log *raftlog.Log, chunks *chunk.Store) (Remains, erro
 		return OfNothing, nil
 	}
 	for _, name := range names {
-		if _, id, ok := parseStateName(name); ok {
+		if _, id, ok := disk.ParseName(name); ok {
 			return remainsOf(filepath.Join(dir, name), id), nil
 		}
 	}
@@ -132,7 +133,7 @@ func Owners(dir string) iter.Seq[ident.BoxID] {
 	return func(yield func(ident.BoxID) bool) {
 		names, _ := filesOfShards(dir) // what cannot be read tells nothing
 		for _, name := range names {
-			_, id, ok := parseStateName(name)
+			_, id, ok := disk.ParseName(name)
 			if !ok {
 				continue
 			}
@@ -157,11 +158,11 @@ func (n *Node) dropUnfounded() error {
 	if n.cfg.Remains != OfFounding {
 		return nil
 	}
-	state := n.statePath(ident.CircleShard, founder)
+	state := n.folder.Replica(ident.CircleShard, founder).Path
 	dir := filepath.Dir(state)
 	names, err := filesOfShards(dir)
 	if err == nil {
-		err = n.forgetLog(ident.CircleShard)
+		err = n.folder.ForgetLog(ident.CircleShard)
 	}
 	for _, name := range names {
 		if err == nil && name != filepath.Base(state) {
@@ -177,7 +178,7 @@ func (n *Node) dropUnfounded() error {
 // isFounding reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
 func (n *Node) isFounding() (is bool) {
 	rep := n.replica(ident.CircleShard)
-	if n.cfg.Remains == OfCircle || rep == nil || rep.id != founder || !rep.votesAlone() {
+	if n.cfg.Remains == OfCircle || rep == nil || rep.ID != founder || !rep.VotesAlone() {
 		return false
 	}
 	err := n.Directory(func(v directory.View) error {

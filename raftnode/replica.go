@@ -2,42 +2,30 @@ package raftnode
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
-	"redhen/raftnode/raftlog"
 )
 
 // replica is one replica of this box as everybody but raft sees it: its state,
 // its membership, and one goroutine that applies what raft committed. All its
 // methods are safe for concurrent use.
 type replica struct {
-	n     *Node
-	shard ident.ShardID
-	id    ident.ReplicaID
-	path  string
-	state *kv.Store
-	log   *raftlog.Storage
+	*disk.Replica
+	n *Node
 
-	members   atomic.Pointer[member.Set]
 	seen      atomic.Pointer[groupView]
 	work      *mail // for the applier
 	unflushed bool  // the applier's: the last flush failed
@@ -46,12 +34,12 @@ type replica struct {
 	life      context.Context // ends when the replica is given up or begun anew, and with the Node
 	end       context.CancelFunc
 
-	// Set by openState.
+	// Set by openReplica.
 	standIn    *replica // answers people here while the state is damaged; nil: nothing does
 	unrestored error    // why what this box has of the state could not be used
-	pooled     []string // the other holders' files, if this box goes first (pool.go); else nil
+	pooled     bool     // it was tried with the files of the other holders (pool.go)
 
-	gathered []string // those files, for the replica that follows; set on the loop as this one ends
+	gathered []string // such files, for the replica that follows; set on the loop as this one ends
 
 	seconded atomic.Pointer[seconded]
 	salvaged struct { // what readableTail returns
@@ -66,7 +54,7 @@ type replica struct {
 
 	rest struct { // what undecided returned last
 		sync.Mutex
-		end     logEnd
+		end     entry.Position
 		applied uint64
 		writes  []catalog.Write
 	}
@@ -94,197 +82,75 @@ type groupView struct {
 	leadless time.Time // since when no leader is known; zero while one is
 }
 
-// stateName is the file of a replica's state: shard and replica in its name.
-func stateName(shard ident.ShardID, id ident.ReplicaID) string {
-	return fmt.Sprintf("%s-%d%s", shard, id, statedir.DotDB)
-}
-
-func parseStateName(name string) (shard ident.ShardID, id ident.ReplicaID, ok bool) {
-	base, isDB := strings.CutSuffix(name, statedir.DotDB)
-	s, r, cut := strings.Cut(base, "-")
-	if !isDB || !cut {
-		return 0, 0, false
-	}
-	shard, err := ident.ParseShardID(s)
-	if err != nil {
-		return 0, 0, false
-	}
-	num, err := strconv.ParseUint(r, 10, 64)
-	return shard, ident.ReplicaID(num), err == nil && num > 0
-}
-
-// openReplica opens the state of a replica, and mends a log that ends before
-// the state does: the power went between the two steps of a snapshot.
+// openReplica opens a replica, with the files that the one before it has gathered.
 func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
-	r := &replica{
-		n: n, shard: shard, id: id, work: newMail(), change: make(chan struct{}), path: n.statePath(shard, id),
+	var pooled []string
+	if before := n.replica(shard); before != nil {
+		pooled, before.gathered = before.gathered, nil
+		defer removeFiles(pooled)
 	}
-	r.debt = newDebt(r)
-	r.life, r.end = context.WithCancel(n.life)
-	r.log = n.cfg.Log.Shard(shard)
-	if err := r.openState(); err != nil {
-		return nil, fmt.Errorf("shard %s: %w", shard, err)
-	}
-	r.state.OnDamage(r.fail)
-	if err := r.loadMembers(); err != nil {
+	files, found, err := n.folder.Open(shard, id, pooled)
+	if err != nil {
 		return nil, err
 	}
-	r.log.SetSnapshotter(r.ownSnapshot)
-	if err := r.catchUpLog(); err != nil {
-		return nil, err
-	}
-	if r.in().waits() {
-		n.log.Error("shard stops", "shard", shard, "replica", id, "err", r.failure())
-	}
-	if r.in() == logless {
-		return r, r.noteLost()
-	}
+	r := n.takeUp(files, found)
+	r.pooled = pooled != nil
 	return r, nil
 }
 
-func (n *Node) statePath(shard ident.ShardID, id ident.ReplicaID) string {
-	return filepath.Join(n.cfg.Dir, statedir.Shards, stateName(shard, id))
-}
-
-func (r *replica) loadMembers() error {
-	return r.state.View(func(rd kv.Reader) error {
-		m, err := member.Read(rd)
-		r.members.Store(&m)
-		r.reckoning.learn(catalog.View{Reader: rd}, r.n.now())
-		return err
-	})
-}
-
-// catchUpLog goes on with a reset of the log that a power cut may have ended: the
-// state has its new first index, the log not yet. It says what is wrong otherwise:
-//
-//   - A log that ends before the state has lost what it promised, and its votes with
-//     it: the replica must not go on. So it is, for ever, with one that was found so
-//     earlier, or whose log and state are both gone.
-//   - A state that ends before the log begins is not the one that the log continues
-//     (it was set aside as damaged, and a power cut came before another house sent one).
-func (r *replica) catchUpLog() error {
-	index, term := r.state.Applied()
-	first, err := r.log.FirstIndex()
-	if err != nil {
-		return err
+// takeUp makes a replica of files that were opened.
+func (n *Node) takeUp(files *disk.Replica, found disk.Condition) *replica {
+	r := n.newReplica(files)
+	r.life, r.end = context.WithCancel(n.life)
+	r.unrestored, r.Applier.OnWrite = found.Unrestored, r.wrote
+	r.State.OnDamage(r.fail)
+	r.Log.SetSnapshotter(r.ownSnapshot)
+	if found.StandIn != nil {
+		r.standIn = n.newReplica(found.StandIn)
+		context.AfterFunc(r.life, func() { found.StandIn.State.Close() })
 	}
-	last, err := r.log.LastIndex()
-	if err != nil {
-		return err
+	if found.Restored {
+		n.mended(r.Shard, mends{states: 1})
 	}
 	switch {
-	case r.notedLost(), r.in() == stateless && last == 0:
+	case found.Logless:
 		r.enter(logless)
-		return nil
-	case r.in() == stateless:
-		return nil
-	case index+1 < first:
+	case found.Stateless:
 		r.enter(stateless)
+	default:
+		return r
+	}
+	n.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", r.failure())
+	return r
+}
+
+// newReplica returns one that can be read.
+func (n *Node) newReplica(files *disk.Replica) *replica {
+	r := &replica{Replica: files, n: n, work: newMail(), change: make(chan struct{})}
+	r.debt = newDebt(r)
+	r.reckon()
+	return r
+}
+
+// reckon takes level and time from a state that is new here.
+func (r *replica) reckon() {
+	_ = r.State.View(func(rd kv.Reader) error { // damage stops the replica by itself
+		r.reckoning.learn(catalog.View{Reader: rd}, r.n.now())
 		return nil
-	case !r.logGoesOn():
-		if !r.resetting(index) {
-			r.enter(logless)
-			return nil
-		}
-		if err := r.resetLog(index, term, r.members.Load().Conf); err != nil {
-			return err
-		}
-	}
-	r.log.SetCommitted(r.state.Durable())
-	return r.endReset()
-}
-
-// logGoesOn reports whether the log here joins the state: it has the state's last entry, or begins right behind it.
-func (r *replica) logGoesOn() bool {
-	index, term := r.state.Applied()
-	first, err := r.log.FirstIndex()
-	last, err2 := r.log.LastIndex()
-	return errors.Join(err, err2) == nil && first <= index+1 && last >= index && r.termAt(index) == term
-}
-
-// termAt returns the term of an entry of the log, that of the state's own when the
-// log has forgotten it.
-func (r *replica) termAt(index uint64) uint64 {
-	term, err := r.log.Term(index)
-	if err != nil {
-		_, term = r.state.Applied()
-	}
-	return term
-}
-
-// noteLost notes durably that the votes of this replica are lost: after the next
-// start its log may look like that of one that never had any.
-func (r *replica) noteLost() error {
-	if r.notedLost() {
-		return nil
-	}
-	return onefile.Replace(r.lostPath(), []byte("the votes of this replica are lost\n"))
-}
-
-func (r *replica) notedLost() bool {
-	_, err := os.Stat(r.lostPath())
-	return err == nil
-}
-
-func (r *replica) lostPath() string { return r.path + statedir.DotLost }
-
-// beginReset notes durably that the log is about to begin after an index, which
-// the state will have first.
-func (r *replica) beginReset(index uint64) error {
-	return onefile.Replace(r.resetPath(), binary.BigEndian.AppendUint64(nil, index))
-}
-
-// resetting reports whether such a note of that index stands.
-func (r *replica) resetting(index uint64) bool {
-	b, err := onefile.Read(r.resetPath(), 8)
-	return err == nil && len(b) == 8 && binary.BigEndian.Uint64(b) == index
-}
-
-func (r *replica) endReset() error { return onefile.Remove(r.resetPath()) }
-
-func (r *replica) resetPath() string { return r.path + statedir.DotReset }
-
-// resetLog makes the log begin after (index, term), durably.
-func (r *replica) resetLog(index, term uint64, conf *pb.ConfState) error {
-	hs, _, err := r.log.InitialState()
-	if err != nil {
-		return err
-	}
-	next := &pb.HardState{Term: proto.Uint64(max(hs.GetTerm(), term)), Commit: proto.Uint64(max(hs.GetCommit(), index)), Vote: proto.Uint64(0)}
-	if hs.GetTerm() >= term {
-		next.Vote = proto.Uint64(hs.GetVote())
-	}
-	done := make(chan error, 1)
-	r.n.cfg.Log.Submit(raftlog.Write{
-		Shard:     r.shard,
-		HardState: next,
-		Snapshot:  &pb.SnapshotMetadata{Index: proto.Uint64(index), Term: proto.Uint64(term), ConfState: conf},
-		Done:      func(err error) { done <- err },
 	})
-	return <-done
 }
 
-// bootstrap gives a fresh replica its first membership, the same at every
-// replica that begins with it: state and log begin after index 1 of term 1.
-func (r *replica) bootstrap(m member.Set) error {
-	if index, _ := r.state.Applied(); index > 0 {
-		return nil
+// wrote is told of each write that is applied, before any reader sees it.
+func (r *replica) wrote(v catalog.View, index uint64, op catalog.Op, res entry.Result, holders []ident.BoxID) {
+	if res.Decided() { // the bytes of a refused one are kept, too
+		r.debt.expect(index, op.Content, holders)
 	}
-	if err := r.beginReset(1); err != nil {
-		return err
+	if r.reckoning.learn(v, r.n.now()) {
+		r.n.switched(r.Shard, v)
 	}
-	if err := r.state.Apply(1, 1, m.Write); err != nil {
-		return err
+	if op.Kind == catalog.Purge {
+		r.purged()
 	}
-	if err := r.state.Flush(); err != nil {
-		return err
-	}
-	r.members.Store(&m)
-	if err := r.resetLog(1, 1, m.Conf); err != nil {
-		return err
-	}
-	return r.endReset()
 }
 
 // run applies what is put to work until the replica ends, and then what is left:
@@ -320,7 +186,7 @@ func (r *replica) fail(err error) {
 	}
 	r.mu.Unlock()
 	if first {
-		r.n.log.Error("shard stops", "shard", r.shard, "replica", r.id, "err", err)
+		r.n.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
 		r.changed()
 	}
 	if first && errors.Is(err, kv.ErrDamaged) {
@@ -352,8 +218,8 @@ func (r *replica) changes() <-chan struct{} {
 func (r *replica) publish(g *group) {
 	v := &groupView{lead: g.lead, leadBox: g.leaderBox(), leads: g.leads(), asleep: g.asleep, term: g.term, leadless: g.leadless}
 	v.parted = g.standing == parted
-	v.applied, _ = r.state.Applied()
-	v.last, _ = r.log.LastIndex()
+	v.applied, _ = r.State.Applied()
+	v.last, _ = r.Log.LastIndex()
 	if v.leads {
 		v.progress = map[ident.ReplicaID]uint64{}
 		for id, pr := range g.rn.Status().Progress {
@@ -394,89 +260,48 @@ func (r *replica) applyNow(m *pb.Message) {
 		}
 	})
 	r.changed()
-	if r.state.Pending() > flushEntries*4 {
+	if r.State.Pending() > flushEntries*4 {
 		r.flushNow()
 	}
 }
 
 // applyEntry applies an entry that raft committed, and tells those who wait for it.
 func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
-	cc, res, err := r.applyOne(e)
-	if err == nil && res.key != "" {
+	cc, res, err := r.Apply(e)
+	if err == nil && res.Key != "" {
 		r.n.settled(r, res)
 	}
 	return cc, err
-}
-
-func (r *replica) applyOne(e *pb.Entry) (cc *pb.ConfChangeV2, res result, err error) {
-	switch e.GetType() {
-	case pb.EntryConfChange, pb.EntryConfChangeV2:
-		cc, err = r.applyConf(e)
-		return cc, res, err
-	}
-	if len(e.GetData()) == 0 { // a new leader's first entry
-		return nil, res, r.state.Apply(e.GetIndex(), e.GetTerm(), func(kv.Writer) error { return nil })
-	}
-	body, err := decodeEntry(e.GetData())
-	if err != nil {
-		return nil, res, err
-	}
-	err = r.state.Apply(e.GetIndex(), e.GetTerm(), func(tx kv.Writer) (err error) {
-		res, err = r.applyBody(tx, e.GetIndex(), body)
-		return err
-	})
-	return nil, res, err
-}
-
-func (r *replica) applyConf(e *pb.Entry) (*pb.ConfChangeV2, error) {
-	cc, err := member.ChangeOf(e)
-	if err != nil {
-		return nil, err
-	}
-	next, err := r.members.Load().After(cc, e.GetIndex())
-	if err != nil {
-		return nil, err
-	}
-	if err := r.state.Apply(e.GetIndex(), e.GetTerm(), next.Write); err != nil {
-		return nil, err
-	}
-	r.members.Store(&next)
-	return cc, nil
 }
 
 // flush makes what was applied durable, then lets the log be cut.
 func (r *replica) flush() { r.work.put(r.flushNow) }
 
 func (r *replica) flushNow() {
-	if r.failure() != nil || r.state.Durable() == appliedIndex(r.state) {
+	if r.failure() != nil || r.State.Durable() == r.Applied() {
 		return
 	}
-	if err := r.state.Flush(); err != nil {
+	if err := r.State.Flush(); err != nil {
 		r.unflushed = true
-		r.n.trouble(r.shard, err)
+		r.n.trouble(r.Shard, err)
 		return
 	}
 	if r.unflushed { // there is room again
 		r.unflushed = false
-		r.n.trouble(r.shard, nil)
+		r.n.trouble(r.Shard, nil)
 	}
-	if r.shard == ident.CircleShard && r.secondDue() {
+	if r.Shard == ident.CircleShard && r.secondDue() {
 		r.keepSecond()
 	}
 	r.cutLog()
-}
-
-func appliedIndex(s *kv.Store) uint64 {
-	index, _ := s.Applied()
-	return index
 }
 
 // cutLog lets entries go that the durable state has, all but a tail for boxes
 // that lag. Invariant: the log is never cut above the durable applied index, nor
 // above the second copy, nor above a snapshot that is on its way to somebody.
 func (r *replica) cutLog() {
-	first, err := r.log.FirstIndex()
-	durable := r.state.Durable()
+	first, err := r.Log.FirstIndex()
+	durable := r.State.Durable()
 	if err != nil || r.in() != running || durable < first+r.n.cfg.CutEntries+r.n.cfg.KeepEntries {
 		return
 	}
@@ -489,7 +314,7 @@ func (r *replica) cutLog() {
 	}
 	r.mu.Unlock()
 	if to > first {
-		r.n.cfg.Log.Compact(r.shard, to)
+		r.n.cfg.Log.Compact(r.Shard, to)
 	}
 }
 
@@ -504,23 +329,19 @@ func (r *replica) install(snap *pb.Snapshot, then func(error)) {
 }
 
 func (r *replica) installNow(snap *pb.Snapshot) error {
-	if raft.IsEmptySnap(snap) || snap.GetMetadata().GetIndex() <= appliedIndex(r.state) {
+	if raft.IsEmptySnap(snap) || snap.GetMetadata().GetIndex() <= r.Applied() {
 		return nil
 	}
-	if err := r.beginReset(snap.GetMetadata().GetIndex()); err != nil {
+	index := snap.GetMetadata().GetIndex()
+	if err := r.Install(r.receivedPath(index), index); err != nil {
 		return err
 	}
-	if err := r.state.Replace(r.receivedPath(snap.GetMetadata().GetIndex())); err != nil {
-		return err
-	}
-	if err := r.loadMembers(); err != nil {
-		return err
-	}
+	r.reckon()
 	r.n.replaced(r)
 	return nil
 }
 
 // receivedPath is where the snapshot of an index lies while it arrives.
 func (r *replica) receivedPath(index uint64) string {
-	return fmt.Sprintf("%s%s%d", r.path, statedir.DotReceived, index)
+	return fmt.Sprintf("%s%s%d", r.Path, statedir.DotReceived, index)
 }

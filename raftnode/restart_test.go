@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"os"
@@ -13,6 +14,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/kv"
@@ -35,12 +38,12 @@ func TestMembersChangedBeforeASnapshotAreNotAppliedAfterIt(t *testing.T) {
 func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.worn(7)
-		path := n.statePath(7, 1)
+		path := n.folder.Replica(7, 1).Path
 		if err := n.end(); err != nil {
 			t.Fatal(err)
 		}
 		// What a power cut leaves after a damaged state was set aside and before another came.
-		if err := removeState(path); err != nil {
+		if err := n.folder.Replica(7, 1).Remove(); err != nil {
 			t.Fatal(err)
 		}
 		s, err := kv.Open(path)
@@ -71,10 +74,10 @@ func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 	for name, lose := range map[string]func(n *lone) error{
 		"both, by hand": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), removeState(n.statePath(7, 1)))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.folder.Replica(7, 1).Remove())
 		},
 		"state, then log": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), removeState(n.statePath(7, 1)), os.WriteFile(n.statePath(7, 1), []byte("not a state"), 0o600))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.folder.Replica(7, 1).Remove(), os.WriteFile(n.folder.Replica(7, 1).Path, []byte("not a state"), 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -117,7 +120,7 @@ func TestALostStateDoesNotCostTheVotes(t *testing.T) {
 		if err := n.end(); err != nil {
 			t.Fatal(err)
 		}
-		if err := removeState(n.statePath(7, 1)); err != nil {
+		if err := n.folder.Replica(7, 1).Remove(); err != nil {
 			t.Fatal(err)
 		}
 		n.start()
@@ -139,17 +142,17 @@ func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.worn(7)
 		rep := n.replica(7)
-		index, _ := rep.state.Applied()
+		index, _ := rep.State.Applied()
 		if err := n.end(); err != nil {
 			t.Fatal(err)
 		}
 		// The state of a snapshot is in place, the log still has entries of an
 		// earlier term that nobody committed.
-		s, err := kv.Open(rep.path)
+		s, err := kv.Open(rep.Path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(rep.beginReset(index+1), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
+		if err := errors.Join(onefile.Replace(rep.Path+statedir.DotReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
 			t.Fatal(err)
 		}
 		log, err := raftlog.Open(raftlog.Config{Dir: filepath.Join(n.dir, "raftlog"), SegmentBytes: 64 << 10})
@@ -182,15 +185,15 @@ func TestAChangeOfMembersIsDurableBeforeItIsInForce(t *testing.T) {
 		g := n.shard(7, other)
 		var before uint64
 		n.do(func() {
-			before = appliedIndex(g.rep.state)
+			before = g.rep.Applied()
 			g.change(nil, change(pb.ConfChangeRemoveNode, 2))
 		})
 		late := time.After(2 * time.Second) // sooner than a flush that comes anyway
 		for {
 			done, change := false, g.rep.changes()
 			n.do(func() {
-				if done = !g.mem.Has(2); done && g.rep.state.Durable() <= before {
-					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.state.Durable(), appliedIndex(g.rep.state))
+				if done = !g.mem.Has(2); done && g.rep.State.Durable() <= before {
+					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.State.Durable(), g.rep.Applied())
 				}
 			})
 			if done {

@@ -6,6 +6,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 )
 
 // Only a SetBox raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
@@ -55,7 +56,7 @@ func (g *group) allApplied() bool {
 	if g.dirty {
 		g.ready() // tail does not count what was proposed a moment ago
 	}
-	return g.rep.failure() == nil && appliedIndex(g.rep.state) >= g.tail
+	return g.rep.failure() == nil && g.rep.Applied() >= g.tail
 }
 
 // withoutDoubt reports whether no box counts with what it read before it was admitted again, and else sees to that.
@@ -80,7 +81,7 @@ func (g *group) saySettings(c directory.Command) {
 	b, err := directory.EncodeCommand(c)
 	if err == nil {
 		g.touch()
-		err = g.rn.Propose(entry{Kind: entryCommand, Body: b}.encode())
+		err = g.rn.Propose(entry.Entry{Kind: entry.Command, Body: b}.Encode())
 	}
 	if err != nil {
 		g.n.log.Debug("settings not said again", "box", c.By.Short(), "err", err)

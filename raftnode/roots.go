@@ -7,11 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 )
@@ -22,7 +23,7 @@ import (
 // into journals, so who reads in this order misses none that moves on. (A lease is looked at by package garbage itself; what
 // comes to be needed later is rescued by whoever finds the chunk here.) Whatever else is to keep chunks belongs here.
 func (n *Node) needed(ctx context.Context, tell func(chunk.Hash)) error {
-	if fileThere(n.numberlessPath()) || n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
+	if disk.Exists(n.folder.Path(statedir.Numberless)) || n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
 		return ErrNoCircle // nor is it known which spaces the box should have
 	}
 	// mutant: garbage collection ignores uploads
@@ -95,21 +96,22 @@ func (n *Node) neededByJournals(ctx context.Context, tell func(chunk.Hash)) erro
 
 // neededByLog tells what the entries need that are not applied yet, committed or not.
 func (r *replica) neededByLog(ctx context.Context, tell func(chunk.Hash)) error {
-	for next := appliedIndex(r.state) + 1; ; {
-		last, err := r.log.LastIndex()
+	for next := r.Applied() + 1; ; {
+		last, err := r.Log.LastIndex()
 		if err != nil || next > last {
 			return err
 		}
-		entries, err := r.log.Entries(next, last+1, maxEntry)
+		entries, err := r.Log.Entries(next, last+1, entry.Max)
 		if err != nil {
-			if applied := appliedIndex(r.state); applied >= next { // applied and cut meanwhile
+			if applied := r.Applied(); applied >= next { // applied and cut meanwhile
 				next = applied + 1
 				continue
 			}
 			return err
 		}
 		for _, e := range entries {
-			if err := r.n.walk(ctx, contentOf(e), tell); err != nil {
+			w, _ := entry.WriteOf(e) // any other entry needs nothing
+			if err := r.n.walk(ctx, w.Op.Content, tell); err != nil {
 				return err
 			}
 		}
@@ -117,26 +119,9 @@ func (r *replica) neededByLog(ctx context.Context, tell func(chunk.Hash)) error 
 	}
 }
 
-// contentOf returns what an entry puts, nil for one that puts nothing or cannot be
-// read: the applier judges it.
-func contentOf(e *pb.Entry) *manifest.Content {
-	if e.GetType() != pb.EntryNormal {
-		return nil
-	}
-	body, err := decodeEntry(e.GetData())
-	if err != nil || body.Kind != entryWrite {
-		return nil
-	}
-	w, err := catalog.DecodeWrite(body.Body)
-	if err != nil {
-		return nil
-	}
-	return w.Op.Content
-}
-
 // neededByCatalog tells what files, their older versions and what was removed need.
 func (r *replica) neededByCatalog(ctx context.Context, tell func(chunk.Hash)) error {
-	return r.n.neededByState(ctx, r.state, tell)
+	return r.n.neededByState(ctx, r.State, tell)
 }
 
 func (n *Node) neededByState(ctx context.Context, state *kv.Store, tell func(chunk.Hash)) error {
@@ -213,13 +198,13 @@ func (r *replica) unsettled() string {
 	switch {
 	case failed != nil:
 		return "stopped"
-	case appliedIndex(r.state) == 0:
+	case r.Applied() == 0:
 		return "has no state yet"
 	case r.leadless() > 0 || r.seen.Load() == nil:
 		return "knows no leader"
-	case r.shard != ident.CircleShard && r.debt.owes():
+	case r.Shard != ident.CircleShard && r.debt.owes():
 		return "owes chunks"
-	case offers && r.shard != ident.CircleShard:
+	case offers && r.Shard != ident.CircleShard:
 		return "offers a snapshot"
 	}
 	return ""

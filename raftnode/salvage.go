@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 )
 
 // A log that was damaged is set aside, and a part of it can be read. Where one box voted alone, what can be
@@ -21,7 +20,7 @@ func (n *Node) useReadable(rep *replica) error {
 	}
 	rest, err := n.applyReadable(rep)
 	if err == nil {
-		err = n.keepReadable(rep.shard, rest)
+		err = n.keepReadable(rep.Shard, rest)
 	}
 	if err != nil {
 		return fmt.Errorf("salvage: %w", err)
@@ -30,9 +29,6 @@ func (n *Node) useReadable(rep *replica) error {
 	return nil
 }
 
-// votesAlone reports whether the replica is the only voter, by what it has applied.
-func (r *replica) votesAlone() bool { return r.members.Load().Alone(r.id) }
-
 // applyReadable applies the entries that can be read and follow the state, as long as this replica
 // decided alone, and returns the writes behind the first gap.
 func (n *Node) applyReadable(rep *replica) (rest []catalog.Write, err error) {
@@ -40,28 +36,18 @@ func (n *Node) applyReadable(rep *replica) (rest []catalog.Write, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range all[rep.shard] {
-		switch applied := appliedIndex(rep.state); {
+	for _, e := range all[rep.Shard] {
+		switch applied := rep.Applied(); {
 		case e.GetIndex() <= applied:
-		case e.GetIndex() == applied+1 && rep.votesAlone():
+		case e.GetIndex() == applied+1 && rep.VotesAlone():
 			if _, err := rep.applyEntry(e); err != nil {
 				return nil, err
 			}
 		default:
-			rest = append(rest, n.ownWrite(e)...)
+			rest = append(rest, entry.Detached(e)...)
 		}
 	}
-	return rest, rep.state.Flush()
-}
-
-// ownWrite returns the write of an entry, if it is one. What it built on may be lost: it waits for nothing.
-func (n *Node) ownWrite(e *pb.Entry) []catalog.Write {
-	w, ok := writeOf(e)
-	if !ok {
-		return nil
-	}
-	w.After, w.Floor = nil, 0
-	return []catalog.Write{w}
+	return rest, rep.State.Flush()
 }
 
 // keepReadable puts writes into the journal, but for those that are there already.

@@ -3,10 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"math"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"redhen/provision/ident"
@@ -23,8 +20,6 @@ const (
 	secondRetry = 10 * time.Minute // after one could not be written
 	smallSecond = 1 << 20          // one of so many bytes may take the room that is held back from files
 )
-
-func (r *replica) secondPath() string { return r.path + statedir.DotSecond }
 
 // keepSeconds keeps the second copies up to date, one at a time.
 func (n *Node) keepSeconds(ctx context.Context) {
@@ -48,7 +43,7 @@ type seconded struct {
 // secondDue reports whether it is time. That of the circle's records follows every flush: the log may not
 // say that its last entry is committed, and with friends away nobody else would.
 func (r *replica) secondDue() bool {
-	durable, second, last := r.state.Durable(), r.state.Second(), r.seconded.Load()
+	durable, second, last := r.State.Durable(), r.State.Second(), r.seconded.Load()
 	switch {
 	case r.in() != running || durable == second:
 		return false
@@ -57,13 +52,13 @@ func (r *replica) secondDue() bool {
 	case last.failed:
 		return time.Since(last.at) >= secondRetry
 	}
-	return second == 0 || r.shard == ident.CircleShard || durable >= second+r.n.cfg.CutEntries || time.Since(last.at) >= secondEvery
+	return second == 0 || r.Shard == ident.CircleShard || durable >= second+r.n.cfg.CutEntries || time.Since(last.at) >= secondEvery
 }
 
 func (r *replica) keepSecond() {
-	err := r.state.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.n.cfg.Chunks.Lacks(bytes) == 0 })
+	err := r.State.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.n.cfg.Chunks.Lacks(bytes) == 0 })
 	if err != nil && !errors.Is(err, kv.ErrClosed) {
-		r.n.log.Warn("no second copy", "shard", r.shard, "err", err)
+		r.n.log.Warn("no second copy", "shard", r.Shard, "err", err)
 	}
 	r.seconded.Store(&seconded{time.Now(), err != nil})
 }
@@ -73,44 +68,26 @@ func (r *replica) secondNeeds() uint64 {
 	if last := r.seconded.Load(); last != nil && last.failed {
 		return math.MaxUint64
 	}
-	return r.state.Second()
+	return r.State.Second()
 }
 
 // checkSecond verifies the second copy, and writes a damaged one anew.
 func (r *replica) checkSecond(ctx context.Context) error {
-	err := r.state.CheckSecond(ctx)
+	err := r.State.CheckSecond(ctx)
 	if errors.Is(err, kv.ErrDamaged) {
-		r.n.log.Error("second copy damaged", "shard", r.shard, "err", err)
+		r.n.log.Error("second copy damaged", "shard", r.Shard, "err", err)
 		r.keepSecond()
-		r.n.mended(r.shard, mends{states: 1})
+		r.n.mended(r.Shard, mends{states: 1})
 	}
 	return err
 }
 
-// moveSecond has the second copy follow its state to another name.
-func (r *replica) moveSecond(state string) error {
-	if err := onefile.Rename(r.secondPath(), state+statedir.DotSecond); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// secondFiles lists the replicas of which a second copy is there.
-func (n *Node) secondFiles() (list []stateFile) {
-	paths, _ := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotSecond)) // the pattern is right
-	for _, path := range paths {
-		if shard, id, ok := parseStateName(strings.TrimSuffix(filepath.Base(path), statedir.DotSecond)); ok {
-			list = append(list, stateFile{shard, id})
-		}
-	}
-	return list
-}
-
 // dropOldSeconds removes the copies of replicas that another has followed.
-func (n *Node) dropOldSeconds() (err error) {
-	for _, f := range n.secondFiles() {
-		if rep := n.replicas[f.shard]; rep != nil && rep.id != f.id {
-			err = errors.Join(err, onefile.Remove(n.statePath(f.shard, f.id)+statedir.DotSecond))
+func (n *Node) dropOldSeconds() error {
+	seconds, err := n.folder.Find(statedir.DotDB + statedir.DotSecond)
+	for _, f := range seconds {
+		if rep := n.replicas[f.Shard]; rep != nil && rep.ID != f.ID {
+			err = errors.Join(err, onefile.Remove(f.Path+statedir.DotSecond))
 		}
 	}
 	return err

@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +13,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
 	"redhen/raftnode/transport"
 )
@@ -30,65 +29,6 @@ var ErrApart = errors.New("not enough houses are in reach")
 // decide. What was asked may still come to pass.
 var ErrLate = errors.New("this box took too long")
 
-// result is what became of one entry: the key says which of its shard.
-type result struct {
-	key     string
-	write   catalog.Outcome
-	command directory.Outcome
-	kept    int // houses that are sure to have it
-}
-
-func writeKey(id catalog.WriteID) string { return "w" + id.String() }
-func commandKey(id [16]byte) string      { return "c" + hex.EncodeToString(id[:]) }
-
-// again reports whether the entry must be proposed again: it changed nothing and
-// did not use its ID up.
-func (r result) again() bool {
-	return r.write.Status == catalog.Unresolved || r.write.Status == catalog.NoHolders
-}
-
-// decided reports whether the entry took its place in the state.
-func (r result) decided() bool { return !r.again() && r.write.Status != catalog.Stale }
-
-// applyBody applies one entry to the state.
-//
-// A write that is offered again may have been decided when fewer replicas voted, and
-// those that vote since may owe its bytes still: then one house is all it is sure of.
-func (r *replica) applyBody(tx kv.Writer, index uint64, e entry) (result, error) {
-	m := r.members.Load()
-	kept := m.KeptIn(r.n.houseOf)
-	switch {
-	case e.Kind == entryWrite && r.shard != ident.CircleShard:
-		w, err := catalog.DecodeWrite(e.Body)
-		if err != nil {
-			return result{}, err
-		}
-		// mutant: one replica switches one entry too late
-		out, err := catalog.Apply(tx, index, w, func() bool { return m.Majority(e.Holders) })
-		if err == nil && (result{write: out}).decided() { // the bytes of a refused one are kept, too
-			r.debt.expect(index, w.Op.Content, m.BoxesOf(e.Holders))
-		}
-		if r.reckoning.learn(catalog.View{Reader: tx}, r.n.now()) {
-			r.n.switched(r.shard, catalog.View{Reader: tx})
-		}
-		if err == nil && w.Op.Kind == catalog.Purge {
-			r.purged()
-		}
-		if c := w.Op.Content; out.Index != index && c != nil && len(c.Chunks) > 0 && !m.Majority(e.Holders) {
-			kept = min(kept, 1)
-		}
-		return result{key: writeKey(w.ID), write: out, kept: kept}, err
-	case e.Kind == entryCommand && r.shard == ident.CircleShard:
-		c, err := directory.DecodeCommand(e.Body)
-		if err != nil {
-			return result{}, err
-		}
-		out, err := r.n.machine.Apply(tx, index, c)
-		return result{key: commandKey(c.ID), command: out, kept: kept}, err
-	}
-	return result{}, fmt.Errorf("entry of kind %d: this version of redhen does not know it", e.Kind)
-}
-
 // awaited is an entry that somebody waits for. A box numbers the writes of each space
 // for themselves, so that the key of a write says nothing without its shard.
 type awaited struct {
@@ -97,8 +37,8 @@ type awaited struct {
 }
 
 // settled tells those who wait for an entry; by the applier.
-func (n *Node) settled(r *replica, res result) {
-	what := awaited{r.shard, res.key}
+func (n *Node) settled(r *replica, res entry.Result) {
+	what := awaited{r.Shard, res.Key}
 	n.mu.Lock()
 	waiting := n.waiting[what]
 	delete(n.waiting, what)
@@ -106,21 +46,21 @@ func (n *Node) settled(r *replica, res result) {
 	for _, w := range waiting {
 		w <- res // has room for one
 	}
-	if r.shard == ident.CircleShard {
+	if r.Shard == ident.CircleShard {
 		n.circleNews()
 	}
 }
 
 // await registers for an entry's result before it is proposed.
-func (n *Node) await(what awaited) (<-chan result, func()) {
-	ch := make(chan result, 1)
+func (n *Node) await(what awaited) (<-chan entry.Result, func()) {
+	ch := make(chan entry.Result, 1)
 	n.mu.Lock()
 	n.waiting[what] = append(n.waiting[what], ch)
 	n.mu.Unlock()
 	return ch, func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		rest := slices.DeleteFunc(n.waiting[what], func(c chan result) bool { return c == ch })
+		rest := slices.DeleteFunc(n.waiting[what], func(c chan entry.Result) bool { return c == ch })
 		if len(rest) == 0 {
 			delete(n.waiting, what)
 		} else {
@@ -131,7 +71,7 @@ func (n *Node) await(what awaited) (<-chan result, func()) {
 
 // settle has an entry committed, wherever the leader is, through as many tries
 // as ctx allows. The result is in this box's state, unless its replica lags.
-func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e entry) (result, error) {
+func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
 	here, cancel := n.await(awaited{shard, key})
 	defer cancel()
 	pause := retryMin
@@ -141,7 +81,7 @@ func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e en
 			return res, nil
 		}
 		if ctx.Err() != nil {
-			return result{}, n.unsettled(shard, err)
+			return entry.Result{}, n.unsettled(shard, err)
 		}
 		n.log.Debug("settle again", "shard", shard, "err", err)
 		if rep := n.replica(shard); rep != nil {
@@ -161,7 +101,7 @@ func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e en
 // itself, no house was missing.
 func (n *Node) unsettled(shard ident.ShardID, err error) error {
 	if rep := n.replica(shard); rep != nil && rep.failure() == nil {
-		if m := rep.members.Load(); m.Majority(m.ReplicasOf(n.cfg.Box)) {
+		if m := rep.Members(); m.Majority(m.ReplicasOf(n.cfg.Box)) {
 			return fmt.Errorf("%w: %v", ErrLate, err) // what it wraps may blame houses
 		}
 	}
@@ -169,12 +109,12 @@ func (n *Node) unsettled(shard ident.ShardID, err error) error {
 }
 
 // attempt tries once, at the leader that is known.
-func (n *Node) attempt(ctx context.Context, shard ident.ShardID, key string, e entry, here <-chan result) (result, error) {
+func (n *Node) attempt(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, here <-chan entry.Result) (entry.Result, error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
 	leader, err := n.leaderOf(ctx, shard)
 	if err != nil {
-		return result{}, err
+		return entry.Result{}, err
 	}
 	there := make(chan settleReply, 1)
 	failed := make(chan error, 1)
@@ -200,16 +140,16 @@ func (n *Node) attempt(ctx context.Context, shard ident.ShardID, key string, e e
 			return answered.result(key), nil
 		case err := <-failed:
 			if err != nil {
-				return result{}, err
+				return entry.Result{}, err
 			}
 		case <-ctx.Done():
-			return result{}, ctx.Err()
+			return entry.Result{}, ctx.Err()
 		}
 	}
 }
 
 // propose hands an entry to the raft group that this box leads; on the loop.
-func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry) error {
+func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) error {
 	g := n.groups[shard]
 	if g == nil || !g.leads() {
 		return errNotLeader
@@ -217,22 +157,22 @@ func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry) error {
 	if err := g.rep.failure(); err != nil {
 		return err
 	}
-	if e.Kind == entryWrite && (g.changing() || g.brakes(e.Holders)) {
+	if e.Kind == entry.Write && (g.changing() || g.brakes(e.Holders)) {
 		return errChanging
 	}
-	if e.Kind == entryWrite {
+	if e.Kind == entry.Write {
 		var err error
 		if e.Body, err = g.stamp(e.Body); err != nil {
 			return err
 		}
 	}
-	if e.Kind == entryCommand {
+	if e.Kind == entry.Command {
 		if err := g.mayPropose(e.Body); err != nil {
 			return err
 		}
 	}
-	b := e.encode()
-	if _, err := decodeEntry(b); err != nil { // applied, it would stop the shard everywhere
+	b := e.Encode()
+	if _, err := entry.Decode(b); err != nil { // applied, it would stop the shard everywhere
 		return err
 	}
 	g.touch()
@@ -287,7 +227,7 @@ func (g *group) wrote(by ident.BoxID) {
 }
 
 func (g *group) fitToLead(id ident.ReplicaID) bool {
-	last, err := g.rep.log.LastIndex()
+	last, err := g.rep.Log.LastIndex()
 	return err == nil && g.rn.Status().Progress[uint64(id)].Match+matchSlack >= last
 }
 
@@ -295,7 +235,7 @@ func (g *group) fitToLead(id ident.ReplicaID) bool {
 type settleCall struct {
 	Shard ident.ShardID `cbor:"1,keyasint"`
 	Key   string        `cbor:"2,keyasint"`
-	Entry entry         `cbor:"3,keyasint"`
+	Entry entry.Entry   `cbor:"3,keyasint"`
 }
 
 // settleReply says what became of it, or who leads.
@@ -307,8 +247,10 @@ type settleReply struct {
 	Leader  ident.BoxID       `cbor:"5,keyasint,omitempty"`
 }
 
-func (r settleReply) result(key string) result { return result{key, r.Write, r.Command, r.Kept} }
-func (r settleReply) again() bool              { return r.result("").again() }
+func (r settleReply) result(key string) entry.Result {
+	return entry.Result{Key: key, Write: r.Write, Command: r.Command, Kept: r.Kept}
+}
+func (r settleReply) again() bool { return r.result("").Again() }
 
 func (n *Node) askLeader(ctx context.Context, leader ident.BoxID, call settleCall, there chan<- settleReply, failed chan<- error) {
 	var reply settleReply
@@ -345,7 +287,7 @@ func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, s transport.St
 	for {
 		select {
 		case res := <-here:
-			n.reply(s, settleReply{Done: true, Write: res.write, Command: res.command, Kept: res.kept})
+			n.reply(s, settleReply{Done: true, Write: res.Write, Command: res.Command, Kept: res.Kept})
 			return
 		case err := <-failed:
 			if err != nil {
@@ -365,26 +307,26 @@ func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, s transport.St
 func mayBring(from ident.BoxID, call settleCall) error {
 	circle := call.Shard == ident.CircleShard
 	switch {
-	case call.Entry.Kind == entryWrite && !circle:
+	case call.Entry.Kind == entry.Write && !circle:
 		w, err := catalog.DecodeWrite(call.Entry.Body)
 		if err != nil {
 			return err
 		}
-		if call.Key != writeKey(w.ID) { // it may be another box's, of a branch that comes home
+		if call.Key != entry.WriteKey(w.ID) { // it may be another box's, of a branch that comes home
 			return errors.New("a write under another name")
 		}
-	case call.Entry.Kind == entryCommand && circle:
+	case call.Entry.Kind == entry.Command && circle:
 		c, err := directory.DecodeCommand(call.Entry.Body)
 		if err != nil {
 			return err
 		}
-		if c.By != from || call.Key != commandKey(c.ID) {
+		if c.By != from || call.Key != entry.CommandKey(c.ID) {
 			return errors.New("a command of another box")
 		}
 	default:
 		return fmt.Errorf("entry of kind %d for shard %s", call.Entry.Kind, call.Shard)
 	}
-	if len(call.Entry.Holders) > member.Max || len(call.Entry.encode()) > maxEntry {
+	if len(call.Entry.Holders) > member.Max || len(call.Entry.Encode()) > entry.Max {
 		return fmt.Errorf("entry: %w", wire.ErrTooLarge)
 	}
 	return nil
@@ -413,7 +355,7 @@ func readCall(s transport.Stream, question any) error {
 	if err := s.SetDeadline(time.Now().Add(callFor)); err != nil {
 		return err
 	}
-	return wire.Read(s, 2*maxEntry, question)
+	return wire.Read(s, 2*entry.Max, question)
 }
 
 func (n *Node) reply(s transport.Stream, answer any) {

@@ -14,6 +14,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/transport"
 )
@@ -48,7 +49,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 			p := s.pending[rng.IntN(len(s.pending))]
 			index++
 			applyWrite(t, rep, index, p.write)
-			s.settled(t.Context(), p, result{write: catalog.Outcome{Index: index}})
+			s.settled(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
 		case 3: // one of another box
 			index++
 			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Inc: 1, Seq: uint64(i + 1)}
@@ -86,7 +87,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 
 func applyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
 	t.Helper()
-	err := rep.state.Apply(index, 1, func(tx kv.Writer) error {
+	err := rep.State.Apply(index, 1, func(tx kv.Writer) error {
 		_, err := catalog.Apply(tx, index, w, nil)
 		return err
 	})
@@ -131,7 +132,7 @@ func TestKeptAndSettledAtOnce(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		wg.Go(func() { s.settled(context.Background(), p, result{}) })
+		wg.Go(func() { s.settled(context.Background(), p, entry.Result{}) })
 	}
 	wg.Wait()
 	if all, journaled := s.counts(); all != 0 || journaled != 0 {

@@ -14,6 +14,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
+	"redhen/raftnode/disk"
 )
 
 // snapshotRef is what a snapshot message carries instead of the state: where to
@@ -39,7 +40,7 @@ type ownSnapshot struct {
 func (r *replica) ownSnapshot() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.n.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.members.Load().Conf) {
+	if s := r.snapshot; s != nil && r.n.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.Members().Conf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.making {
@@ -51,12 +52,12 @@ func (r *replica) ownSnapshot() (*pb.Snapshot, error) {
 
 // makeSnapshot copies the state into a file of its own and offers it.
 func (r *replica) makeSnapshot() {
-	s, err := r.copyState()
+	s, err := r.copyState(r.Replica, r.Path)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.making = false
 	if err != nil {
-		r.n.log.Warn("make snapshot", "shard", r.shard, "err", err)
+		r.n.log.Warn("make snapshot", "shard", r.Shard, "err", err)
 		return
 	}
 	if old := r.snapshot; old != nil && old.path != s.path {
@@ -66,17 +67,18 @@ func (r *replica) makeSnapshot() {
 	r.n.exchange.Offer(s.ref.Name, s.path)
 }
 
-func (r *replica) copyState() (*ownSnapshot, error) {
-	path := fmt.Sprintf("%s%s%d", r.path, statedir.DotSnapshot, appliedIndex(r.state))
-	c, err := r.state.Copy(path)
+// copyState copies a state into a file whose name begins with base.
+func (r *replica) copyState(of *disk.Replica, base string) (*ownSnapshot, error) {
+	path := fmt.Sprintf("%s%s%d", base, statedir.DotSnapshot, of.Applied())
+	c, err := of.State.Copy(path)
 	if err != nil {
 		return nil, err
 	}
 	return &ownSnapshot{
 		meta: &pb.SnapshotMetadata{
-			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: r.members.Load().Conf,
+			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: of.Members().Conf,
 		},
-		ref:  snapshotRef{r.n.cfg.Box, fmt.Sprintf("%s-%d", r.shard, c.Index), c.Size, c.Hash},
+		ref:  snapshotRef{r.n.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
 		path: path,
 		made: r.n.now(),
 	}, nil
@@ -127,7 +129,7 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		g.n.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
-	if m.GetSnapshot().GetMetadata().GetIndex() <= appliedIndex(g.rep.state) {
+	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.Applied() {
 		g.stepForeign(from, m) // raft answers with what it has
 		return
 	}
@@ -156,7 +158,7 @@ type fetch struct {
 
 // dropReceived removes what came of earlier snapshots, all but the file at keep.
 func (r *replica) dropReceived(keep string) {
-	files, err := statedir.Glob(r.path + statedir.DotReceived + "*")
+	files, err := statedir.Glob(r.Path + statedir.DotReceived + "*")
 	if err != nil {
 		return
 	}
@@ -177,14 +179,14 @@ func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 		next()
 		return
 	}
-	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errParted) && index > appliedIndex(g.rep.state) {
-		_ = os.Rename(g.rep.receivedPath(index), g.n.theirsPath(g.shard)) // else it comes once more
+	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errParted) && index > g.rep.Applied() {
+		_ = os.Rename(g.rep.receivedPath(index), g.n.folder.ShardPath(g.shard, statedir.DotTheirs)) // else it comes once more
 		g.part(from, m.GetTerm(), index)
 	}
 	if err == nil {
 		g.stepForeign(from, m)
 		g.ready()
-		if g.intake == installing || appliedIndex(g.rep.state) >= m.GetSnapshot().GetMetadata().GetIndex() {
+		if g.intake == installing || g.rep.Applied() >= m.GetSnapshot().GetMetadata().GetIndex() {
 			return
 		}
 		err = errors.New("raft has no use for it")

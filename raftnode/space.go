@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/journal"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
@@ -89,7 +90,7 @@ func (s *Space) view(rep *replica, fn func(catalog.View) error) error {
 // viewAt is view that tells the index of the state, and a digest of the writes on top.
 func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, open catalog.Digest) error) error {
 	ws := s.above(rep)
-	return rep.state.ViewAt(func(r kv.Reader, applied uint64) error {
+	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		if len(ws) == 0 {
 			s.shown.forget()
 			return fn(catalog.View{Reader: r}, applied, catalog.Digest{})
@@ -126,15 +127,15 @@ func (s *Space) above(rep *replica) []catalog.Write {
 func (r *replica) stillShown() []catalog.Write {
 	r.rest.Lock()
 	defer r.rest.Unlock()
-	if index, term := r.state.Applied(); index >= r.rest.end.Index || term > r.rest.end.Term {
-		r.rest.end, r.rest.writes = logEnd{}, nil
+	if index, term := r.State.Applied(); index >= r.rest.end.Index || term > r.rest.end.Term {
+		r.rest.end, r.rest.writes = entry.Position{}, nil
 	}
 	return r.rest.writes
 }
 
 // undecided returns the writes that the log has beyond the state, with room for no more.
 func (r *replica) undecided() []catalog.Write {
-	end, applied := r.logEnd(), appliedIndex(r.state)
+	end, applied := r.LogEnd(), r.Applied()
 	if end.Index <= applied {
 		return nil
 	}
@@ -143,7 +144,7 @@ func (r *replica) undecided() []catalog.Write {
 	if r.rest.end != end || r.rest.applied != applied {
 		ws, err := r.tailWrites()
 		if err != nil {
-			r.n.log.Warn("read the end of the log", "shard", r.shard, "err", err)
+			r.n.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
 			return nil
 		}
 		for i := range ws {
@@ -156,7 +157,7 @@ func (r *replica) undecided() []catalog.Write {
 
 // viewWith shows the state of a replica with writes on top that it may not have yet.
 func viewWith(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
-	return rep.state.ViewAt(func(r kv.Reader, applied uint64) error {
+	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
 		if _, err := overlay(layer, applied, ws); err != nil {
 			return err
@@ -198,7 +199,7 @@ func (s *Space) here() *replica {
 	s.mu.Lock()
 	seen := s.seen
 	s.mu.Unlock()
-	if index := appliedIndex(rep.state); index == 0 || index < seen {
+	if index := rep.Applied(); index == 0 || index < seen {
 		return nil
 	}
 	return rep
@@ -311,23 +312,13 @@ func (r *replica) ownTail() ([]catalog.Write, error) {
 
 // tailWrites returns the writes that the log has beyond the state, in their order.
 func (r *replica) tailWrites() (ws []catalog.Write, err error) {
-	err = r.tail(func(e *pb.Entry) error {
-		if w, ok := writeOf(e); ok {
+	err = r.Tail(func(e *pb.Entry) error {
+		if w, ok := entry.WriteOf(e); ok {
 			ws = append(ws, w)
 		}
 		return nil
 	})
 	return ws, err
-}
-
-// writeOf returns the write of an entry. One that cannot be read is for the applier to judge.
-func writeOf(e *pb.Entry) (catalog.Write, bool) {
-	body, err := decodeEntry(e.GetData())
-	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != entryWrite {
-		return catalog.Write{}, false
-	}
-	w, err := catalog.DecodeWrite(body.Body)
-	return w, err == nil
 }
 
 // resumeJournals sends what earlier runs accepted.
@@ -363,8 +354,8 @@ func (n *Node) Apart() bool {
 
 // expelled reports whether the membership in force here counts this replica no more.
 func (r *replica) expelled() bool {
-	m := r.members.Load()
-	return len(m.Boxes) > 0 && !m.Has(r.id)
+	m := r.Members()
+	return len(m.Boxes) > 0 && !m.Has(r.ID)
 }
 
 // TogetherWithout reports whether a majority of the circle's houses has been heard by
@@ -372,7 +363,7 @@ func (r *replica) expelled() bool {
 // gone on by itself. Unlike Apart it counts nobody who may yet be heard.
 func (n *Node) TogetherWithout(box ident.BoxID) bool {
 	rep := n.replica(ident.CircleShard)
-	return rep != nil && rep.failure() == nil && rep.members.Load().Majority(rep.heardWithout(box))
+	return rep != nil && rep.failure() == nil && rep.Members().Majority(rep.heardWithout(box))
 }
 
 // heardWithout returns the replicas whose boxes were heard lately since the start,
@@ -381,7 +372,7 @@ func (r *replica) heardWithout(left ident.BoxID) (ids []ident.ReplicaID) {
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
 	now := r.n.now()
-	for id, box := range r.members.Load().Boxes {
+	for id, box := range r.Members().Boxes {
 		last, ever := r.n.heard[box]
 		if box == r.n.cfg.Box || box != left && ever && now.Sub(last) < apartAfter {
 			ids = append(ids, id)
@@ -391,7 +382,7 @@ func (r *replica) heardWithout(left ident.BoxID) (ids []ident.ReplicaID) {
 }
 
 func (r *replica) apart() bool {
-	return r.leadless() >= apartAfter || !r.members.Load().Majority(r.heard())
+	return r.leadless() >= apartAfter || !r.Members().Majority(r.heard())
 }
 
 // heard returns the replicas whose boxes were heard lately, by their beats. One that
@@ -400,7 +391,7 @@ func (r *replica) heard() (ids []ident.ReplicaID) {
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
 	now := r.n.now()
-	for id, box := range r.members.Load().Boxes {
+	for id, box := range r.Members().Boxes {
 		last := r.n.heard[box]
 		if last.Before(r.n.opened) {
 			last = r.n.opened

@@ -1,42 +1,23 @@
 package raftnode
 
 import (
-	"context"
 	"errors"
 	"slices"
 
-	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 )
 
 // A replica that waits for other houses still serves the people here while those are away: with its state where the
 // log is lost, with a stand-in where the state is. Their writes go to the journal. Other boxes get nothing of it.
 
-// standInWith has a state that was restored in part answer for this replica, unless nothing of it could be read:
-// programs would take an empty list for the truth. Its file loses its name, and ends with the replica.
-func (r *replica) standInWith(state *kv.Store, readable bool) error {
-	o, err := r.over(state)
-	if err == nil && !readable {
-		err = state.View(func(rd kv.Reader) error {
-			readable = r.shard == ident.CircleShard || catalog.View{Reader: rd}.Stats().Files > 0
-			return nil
-		})
-	}
-	if err != nil || !readable {
-		return errors.Join(err, state.Close())
-	}
-	r.standIn = o
-	context.AfterFunc(r.life, func() { state.Close() })
-	return nil
-}
-
 // records returns the state that answers for a replica of the circle's shard.
 func (r *replica) records() *kv.Store {
 	if r.standIn != nil {
-		return r.standIn.state
+		return r.standIn.State
 	}
-	return r.state
+	return r.State
 }
 
 // makeshift returns what can answer for a replica that waits to be healed, nil when there is nothing.
@@ -45,7 +26,7 @@ func (s *Space) makeshift() *replica {
 	case rep == nil:
 	case rep.standIn != nil:
 		return rep.standIn
-	case errors.Is(rep.failure(), ErrLogLost) && appliedIndex(rep.state) > 0:
+	case errors.Is(rep.failure(), ErrLogLost) && rep.Applied() > 0:
 		return rep
 	}
 	return nil
@@ -75,10 +56,10 @@ func (r *replica) readableTail() []catalog.Write {
 			return
 		}
 		all, _ := r.n.cfg.Salvaged() // then the state is all that is shown
-		at := stateEnd(r)
-		for _, e := range all[r.shard] {
+		at := r.StateEnd()
+		for _, e := range all[r.Shard] {
 			if e.GetIndex() > at.Index && e.GetTerm() >= at.Term {
-				r.salvaged.writes = append(r.salvaged.writes, r.n.ownWrite(e)...)
+				r.salvaged.writes = append(r.salvaged.writes, entry.Detached(e)...)
 			}
 		}
 	})

@@ -128,7 +128,7 @@ func (n *Node) addSpaces(shards map[ident.ShardID]ShardStatus) {
 	n.mu.Lock()
 	for shard, rep := range n.replicas {
 		if _, ok := shards[shard]; !ok { // being healed
-			shards[shard] = ShardStatus{Shard: shard, Replica: rep.id, Owes: true, Failed: fmt.Sprint(rep.failure())}
+			shards[shard] = ShardStatus{Shard: shard, Replica: rep.ID, Owes: true, Failed: fmt.Sprint(rep.failure())}
 		}
 	}
 	spaces := maps.Clone(n.spaces)
@@ -177,14 +177,14 @@ func (b *beats) status(box ident.BoxID) BoxStatus {
 func (g *group) status() ShardStatus {
 	st := ShardStatus{
 		Shard: g.shard, Replica: g.id, Leader: g.leaderBox(), Leads: g.leads(), Asleep: g.asleep, Term: g.term,
-		Applied: appliedIndex(g.rep.state), Apart: g.rep.apart(),
+		Applied: g.rep.Applied(), Apart: g.rep.apart(),
 		Owes: g.n.owesChunks(g.n.cfg.Box, g.shard),
 	}
 	if err := g.rep.failure(); err != nil {
 		st.Failed = err.Error()
 	}
 	progress := g.rn.Status().Progress
-	last, _ := g.rep.log.LastIndex()
+	last, _ := g.rep.Log.LastIndex()
 	for _, id := range slices.Sorted(maps.Keys(g.mem.Boxes)) {
 		box := g.mem.Boxes[id]
 		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.IsVoter(id), Alive: g.n.beats.alive(box)}
@@ -346,7 +346,7 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 	if rep == nil {
 		return 0, hash, ErrNoSpace
 	}
-	err = rep.state.ViewAt(func(r kv.Reader, applied uint64) error {
+	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		index, hash = applied, kv.Hash(r)
 		return nil
 	})

@@ -66,7 +66,7 @@ func (n *Node) forgetSettled(reps map[ident.ShardID]*replica) (err error) {
 		}
 	}
 	for _, rep := range reps {
-		err = errors.Join(err, rep.state.Flush())
+		err = errors.Join(err, rep.State.Flush())
 	}
 	return err
 }
@@ -100,7 +100,7 @@ func (n *Node) upToDate(ctx context.Context, reps map[ident.ShardID]*replica) er
 	var all errgroup.Group
 	for shard, rep := range reps {
 		all.Go(func() error {
-			if rep.failure() != nil || !rep.members.Load().Majority(rep.heard()) {
+			if rep.failure() != nil || !rep.Members().Majority(rep.heard()) {
 				return fmt.Errorf("%w: shard %s is stopped or apart", errUnsettled, shard)
 			}
 			soon, end := context.WithTimeout(ctx, surveyWait)
@@ -117,8 +117,8 @@ func (n *Node) upToDate(ctx context.Context, reps map[ident.ShardID]*replica) er
 // emptied waits for the steps in which folders and older versions end, as long as they come.
 func (r *replica) emptied(ctx context.Context) error {
 	for {
-		applied, left := appliedIndex(r.state), false
-		err := r.state.View(func(rd kv.Reader) error {
+		applied, left := r.Applied(), false
+		err := r.State.View(func(rd kv.Reader) error {
 			left = catalog.View{Reader: rd}.Emptying()
 			return nil
 		})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
 )
 
@@ -69,7 +70,7 @@ func (g *group) heard(ids []ident.ReplicaID) []ident.ReplicaID {
 // their own word, or because the entry names them as holders. Entries behind
 // brake.tail need not be looked at if they are not in the log yet: the brake did.
 func (g *group) covered(target []ident.ReplicaID) bool {
-	last, err := g.rep.log.LastIndex()
+	last, err := g.rep.Log.LastIndex()
 	if err != nil || last < g.brake.tail {
 		return false
 	}
@@ -78,7 +79,7 @@ func (g *group) covered(target []ident.ReplicaID) bool {
 	for _, id := range target {
 		to[id] = g.whole[id].to
 		if id == g.id {
-			to[id] = g.rep.debt.wholeTo(appliedIndex(g.rep.state))
+			to[id] = g.rep.debt.wholeTo(g.rep.Applied())
 		}
 		sorted = append(sorted, to[id])
 	}
@@ -88,7 +89,7 @@ func (g *group) covered(target []ident.ReplicaID) bool {
 		return false
 	}
 	for next := from + 1; next <= last; {
-		entries, err := g.rep.log.Entries(next, last+1, maxEntry)
+		entries, err := g.rep.Log.Entries(next, last+1, entry.Max)
 		if err != nil { // cut away: somebody owes what is long in the state
 			return false
 		}
@@ -105,7 +106,7 @@ func (g *group) covered(target []ident.ReplicaID) bool {
 // heldAt reports whether a majority has the chunks of an entry: to is up to which
 // entry each of them has all.
 func heldAt(index uint64, data []byte, to map[ident.ReplicaID]uint64) bool {
-	e, err := decodeEntry(data)
+	e, err := entry.Decode(data)
 	if err != nil || len(e.Holders) == 0 { // no write, or one without chunks
 		return true
 	}

@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 )
@@ -58,7 +59,7 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(direc
 		}
 		done := make(chan error, 1)
 		n.mail.put(func() {
-			if last, err := g.rep.log.LastIndex(); err != nil || last != at || n.groups[g.shard] != g || g.leads() {
+			if last, err := g.rep.Log.LastIndex(); err != nil || last != at || n.groups[g.shard] != g || g.leads() {
 				done <- cmp.Or(err, errChanging)
 				return
 			}
@@ -141,14 +142,14 @@ func (n *Node) left(g *group, lost []ident.BoxID) []ident.BoxID {
 // has no more than the one here; with first, of those that have as much this box must
 // be the first by ID.
 func (n *Node) hasMost(ctx context.Context, rep *replica, others []ident.BoxID, first bool) error {
-	mine := rep.logEnd()
+	mine := rep.LogEnd()
 	for _, box := range others {
-		r, err := n.askLog(ctx, box, rep.shard)
+		r, err := n.askLog(ctx, box, rep.Shard)
 		switch {
 		case err != nil:
 			return &SurvivorError{Box: box}
 		case !r.Have:
-		case r.End.compare(mine) > 0, first && r.End == mine && box < n.cfg.Box:
+		case r.End.Compare(mine) > 0, first && r.End == mine && box < n.cfg.Box:
 			return &SurvivorError{box, true}
 		}
 	}
@@ -167,38 +168,22 @@ func (n *Node) askLog(ctx context.Context, box ident.BoxID, shard ident.ShardID)
 func (n *Node) enoughVote(ctx context.Context, rep *replica, others []ident.BoxID) bool {
 	able := map[ident.BoxID]bool{n.cfg.Box: !rep.behind()}
 	for _, box := range others {
-		r, err := n.askLog(ctx, box, rep.shard)
+		r, err := n.askLog(ctx, box, rep.Shard)
 		able[box] = err != nil || r.Have
 	}
-	m := rep.members.Load()
+	m := rep.Members()
 	return !rep.apart() || m.Majority(m.At(func(b ident.BoxID) bool { return able[b] }))
-}
-
-// logEnd is the last entry of a replica's log.
-type logEnd struct {
-	Term  uint64 `cbor:"1,keyasint"`
-	Index uint64 `cbor:"2,keyasint"`
-}
-
-func (e logEnd) compare(o logEnd) int {
-	return cmp.Or(cmp.Compare(e.Term, o.Term), cmp.Compare(e.Index, o.Index))
-}
-
-func (r *replica) logEnd() (end logEnd) {
-	end.Index, _ = r.log.LastIndex()
-	end.Term = r.termAt(end.Index)
-	return end
 }
 
 // rehearse finds out what the takeover leads to, before anything is changed, and up
 // to which entry of the log that holds.
 func (n *Node) rehearse(rep *replica, sign func(directory.View) (roster.Change, error)) (note eraNote, last uint64, err error) {
-	if last, err = rep.log.LastIndex(); err != nil {
+	if last, err = rep.Log.LastIndex(); err != nil {
 		return note, 0, err
 	}
-	err = rep.state.ViewAt(func(r kv.Reader, applied uint64) error {
+	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
-		err := rep.tail(func(e *pb.Entry) error { return rep.rehearseEntry(layer, applied, e) })
+		err := rep.Tail(func(e *pb.Entry) error { return rep.rehearseEntry(layer, applied, e) })
 		if err != nil {
 			return err
 		}
@@ -211,7 +196,7 @@ func (n *Node) rehearse(rep *replica, sign func(directory.View) (roster.Change, 
 			return err
 		}
 		p, _ := n.machine.View(layer).Placement(ident.CircleShard)
-		note = eraNote{Old: rep.id, New: newNumberAfter(p.Next), Era: body.Era}
+		note = eraNote{Old: rep.ID, New: newNumberAfter(p.Next), Era: body.Era}
 		c := directory.Command{By: n.cfg.Box, Time: n.now().UnixMilli(), Takeover: &directory.Takeover{Change: change, Replica: note.New}}
 		crand.Read(c.ID[:])
 		if note.Command, err = directory.EncodeCommand(c); err != nil {
@@ -230,7 +215,7 @@ func (r *replica) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) er
 	if e.GetIndex() <= applied || e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
 		return nil
 	}
-	body, err := decodeEntry(e.GetData())
+	body, err := entry.Decode(e.GetData())
 	if err != nil {
 		return err
 	}
@@ -306,14 +291,14 @@ func (n *Node) offerEra(ctx context.Context, rep *replica, voters, others []iden
 	}
 	var p directory.Placement
 	err := n.Directory(func(v directory.View) error {
-		p, _ = v.Placement(rep.shard)
+		p, _ = v.Placement(rep.Shard)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 	out, err := n.Command(ctx, directory.Command{BeginEra: &directory.BeginEra{
-		Shard: rep.shard, If: p.Version, Box: n.cfg.Box, Replica: newNumberAfter(p.Next), Voters: voters,
+		Shard: rep.Shard, If: p.Version, Box: n.cfg.Box, Replica: newNumberAfter(p.Next), Voters: voters,
 	}})
 	if err == nil && out.Code != directory.Done {
 		err = fmt.Errorf("era refused: %s", out.Code)

@@ -143,10 +143,10 @@ func (n *Node) changedRows(since map[ident.ShardID]ownRow) (rows []tallyRow) {
 }
 
 func (r *replica) size() (size int64, err error) {
-	if r.shard == ident.CircleShard {
+	if r.Shard == ident.CircleShard {
 		return 0, nil
 	}
-	err = r.state.View(func(rd kv.Reader) error {
+	err = r.State.View(func(rd kv.Reader) error {
 		stats := catalog.View{Reader: rd}.Stats()
 		size = stats.Bytes + stats.Kept
 		return nil

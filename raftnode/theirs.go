@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -17,10 +16,6 @@ import (
 
 // States of other boxes are fetched to compare with, and to take their place.
 
-func (n *Node) theirsPath(shard ident.ShardID) string {
-	return filepath.Join(n.cfg.Dir, statedir.Shards, shard.String()+statedir.DotTheirs)
-}
-
 // fetchTheirs brings the states of those who go on: the circle's, which must count this
 // box, and those of the spaces that both have, to compare with. A space that is not to
 // be had now is compared later.
@@ -28,7 +23,7 @@ func (n *Node) fetchTheirs(ctx context.Context, id ident.ReplicaID, boxes []iden
 	if err := n.fetchCopy(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
-	theirs, err := kv.Open(n.theirsPath(ident.CircleShard))
+	theirs, err := kv.Open(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs))
 	if err != nil {
 		return err
 	}
@@ -100,7 +95,7 @@ func (n *Node) fetchCopyOf(ctx context.Context, shard ident.ShardID, box ident.B
 		}
 		atLeast = r.Placement.Version
 	}
-	_, err := n.fetchStateOf(ctx, box, stateCall{Shard: shard, AtLeast: atLeast}, n.theirsPath(shard))
+	_, err := n.fetchStateOf(ctx, box, stateCall{Shard: shard, AtLeast: atLeast}, n.folder.ShardPath(shard, statedir.DotTheirs))
 	return err
 }
 
@@ -120,7 +115,7 @@ func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, p
 
 // namesOnDisk names the houses as those do who go on.
 func (n *Node) namesOnDisk() (names map[ident.BoxID]string) {
-	theirs, err := kv.Open(n.theirsPath(ident.CircleShard))
+	theirs, err := kv.Open(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs))
 	if err != nil {
 		return nil
 	}
@@ -174,7 +169,7 @@ func houseNames(v directory.View) map[ident.BoxID]string {
 
 // dropTheirs removes copies that were fetched and are of no use any more.
 func (n *Node) dropTheirs() error {
-	files, err := statedir.Glob(filepath.Join(n.cfg.Dir, statedir.Shards, "*"+statedir.DotTheirs+"*"))
+	files, err := statedir.Glob(n.folder.Path("*" + statedir.DotTheirs + "*"))
 	for _, f := range files {
 		err = errors.Join(err, os.Remove(f))
 	}
@@ -192,7 +187,7 @@ func (n *Node) namesHere() (names map[ident.BoxID]string) {
 
 // withTheirs opens the state that was fetched from another box.
 func (n *Node) withTheirs(shard ident.ShardID, fn func(*kv.Store) error) error {
-	theirs, err := kv.Open(n.theirsPath(shard))
+	theirs, err := kv.Open(n.folder.ShardPath(shard, statedir.DotTheirs))
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 )
 
 // keepTidy has the spaces that this box leads do what nobody's write asks for: switch to the
@@ -39,8 +40,8 @@ func (n *Node) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.Write
 		if !rep.leads() || !rep.untidy() || rep.apart() || rep.failure() != nil || n.cfg.Log.Full() || n.Space(shard).level() < catalog.Level {
 			continue
 		}
-		if era := rep.members.Load().Era; id.IsZero() || !ofEra(id.Inc, era) {
-			id = catalog.WriteID{Box: n.cfg.Box, Inc: newIncarnation(era)}
+		if era := rep.Members().Era; id.IsZero() || !entry.OfEra(id.Inc, era) {
+			id = catalog.WriteID{Box: n.cfg.Box, Inc: entry.NewIncarnation(era)}
 		}
 		id.Seq++
 		last[shard] = id
@@ -63,7 +64,7 @@ func (n *Node) tidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID
 	}
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	_, err = n.settle(ctx, shard, writeKey(id), entry{Kind: entryWrite, Body: body})
+	_, err = n.settle(ctx, shard, entry.WriteKey(id), entry.Entry{Kind: entry.Write, Body: body})
 	return err
 }
 

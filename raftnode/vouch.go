@@ -14,6 +14,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/transport"
@@ -42,9 +43,9 @@ type vouchCall struct {
 
 // vouchReply says how a shard stands without that replica, and with Vouched what it begins with.
 type vouchReply struct {
-	Stand stand  `cbor:"1,keyasint"`
-	End   logEnd `cbor:"2,keyasint"` // of the log here; of the state where the log is lost, too
-	Term  uint64 `cbor:"3,keyasint,omitempty"`
+	Stand stand          `cbor:"1,keyasint"`
+	End   entry.Position `cbor:"2,keyasint"` // of the log here; of the state where the log is lost, too
+	Term  uint64         `cbor:"3,keyasint,omitempty"`
 
 	Vouched bool        `cbor:"4,keyasint,omitempty"`
 	Ref     snapshotRef `cbor:"5,keyasint"` // a state that ends where End says
@@ -75,7 +76,7 @@ type answers struct {
 
 func (a *answers) hear(box ident.BoxID, r vouchReply) {
 	a.term = max(a.term, r.Term)
-	better := cmp.Or(r.End.compare(a.most.End), cmp.Compare(r.Stand, a.most.Stand), cmp.Compare(a.at, box))
+	better := cmp.Or(r.End.Compare(a.most.End), cmp.Compare(r.Stand, a.most.Stand), cmp.Compare(a.at, box))
 	if r.Stand != standNone && (a.at == "" || better > 0) {
 		a.most, a.at = r, box
 	}
@@ -83,7 +84,7 @@ func (a *answers) hear(box ident.BoxID, r vouchReply) {
 
 // findPlace asks the other boxes what a replica of this box may begin anew with.
 func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
-	if rep.votesAlone() {
+	if rep.VotesAlone() {
 		if err := n.useReadable(rep); err != nil {
 			return place{}, err
 		}
@@ -91,7 +92,7 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 	var all answers
 	// mutant: go on without asking after a lost log
 	for _, box := range n.sortedByRTT(n.everybody()) {
-		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Era: rep.members.Load().Era})
+		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Era: rep.Members().Era})
 		switch {
 		case err != nil:
 			all.missing = err
@@ -113,8 +114,8 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 
 // placeByAll judges when all have answered, and none could tell alone.
 func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (place, error) {
-	mine := stateEnd(rep)
-	ahead := all.most.End.compare(mine)
+	mine := rep.StateEnd()
+	ahead := all.most.End.Compare(mine)
 	switch {
 	case all.at != "" && all.most.Stand > standLost && ahead >= 0:
 		return n.takePlace(ctx, rep, all.at, all.term)
@@ -123,7 +124,7 @@ func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (place
 	case mine.Index == 0:
 		return place{}, errors.New("nobody has a state of it")
 	}
-	return place{id: rep.id, term: later(max(all.term, mine.Term)), alone: true}, n.useReadable(rep)
+	return place{id: rep.ID, term: later(max(all.term, mine.Term)), alone: true}, n.useReadable(rep)
 }
 
 // everybody returns the other boxes of the circle, by all that this box knows.
@@ -149,24 +150,19 @@ func (n *Node) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vo
 
 // takePlace has a box vouch for the replica, and fetches the state to go on with.
 func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (place, error) {
-	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.shard, Replica: rep.id, Most: true, Term: term, Era: rep.members.Load().Era})
+	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Most: true, Term: term, Era: rep.Members().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for it now", box.Short())
 	}
 	if err != nil {
 		return place{}, err
 	}
-	p := place{id: rep.id, term: r.Term}
-	if r.End.compare(stateEnd(rep)) <= 0 {
+	p := place{id: rep.ID, term: r.Term}
+	if r.End.Compare(rep.StateEnd()) <= 0 {
 		return p, nil
 	}
-	p.state = rep.path + statedir.DotRebuilt
+	p.state = rep.Path + statedir.DotRebuilt
 	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.state, r.Ref.Size, r.Ref.Hash)
-}
-
-func stateEnd(r *replica) (end logEnd) {
-	end.Index, end.Term = r.state.Applied()
-	return end
 }
 
 func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, s transport.Stream) {
@@ -181,7 +177,7 @@ func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, s transport.Str
 		n.reply(s, vouchReply{})
 		return
 	case errors.Is(rep.failure(), ErrLogLost):
-		n.reply(s, vouchReply{Stand: standLost, End: stateEnd(rep)})
+		n.reply(s, vouchReply{Stand: standLost, End: rep.StateEnd()})
 		return
 	case rep.failure() != nil:
 		n.reply(s, vouchReply{Stand: standCannot})
@@ -201,7 +197,7 @@ func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, s transport.Str
 
 // judge tells how the shard stands without a replica of another box; by the applier.
 func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
-	reply := vouchReply{Stand: standCannot, End: r.logEnd()}
+	reply := vouchReply{Stand: standCannot, End: r.LogEnd()}
 	if v := r.seen.Load(); v != nil {
 		reply.Term = v.term
 	}
@@ -215,10 +211,10 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 	case now.Has(q.Replica) && now.Boxes[q.Replica] != from: // it asks for another box's
 	case !known && q.Era > now.Era: // the one here is of an era that is over
 		return vouchReply{}
-	case others && now.IsVoter(r.id) && !r.apart():
+	case others && now.IsVoter(r.ID) && !r.apart():
 		reply.Stand = standOthers
 	case !known && (q.Most || q.Era < now.Era): // what is here may not follow from what is there
-	case len(all) == 1 && now.Pair(r.id, q.Replica):
+	case len(all) == 1 && now.Pair(r.ID, q.Replica):
 		reply.Stand = standPair
 	default:
 		reply.Stand = standPerhaps
@@ -228,8 +224,8 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 
 // memberships returns the membership that is in force, and those that the rest of the log leads to.
 func (r *replica) memberships() ([]member.Set, error) {
-	all := []member.Set{*r.members.Load()}
-	err := r.tail(func(e *pb.Entry) error {
+	all := []member.Set{*r.Members()}
+	err := r.Tail(func(e *pb.Entry) error {
 		cc, err := member.ChangeOf(e)
 		if err != nil || cc == nil {
 			return err
@@ -255,7 +251,7 @@ func (n *Node) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouc
 	rep.work.put(func() {
 		s, err := rep.copyEnd()
 		if err == nil {
-			r.End, r.Ref = logEnd{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
+			r.End, r.Ref = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 		}
 		ended <- err
 	})
@@ -287,22 +283,24 @@ func (n *Node) leapTerm(rep *replica, q vouchCall) uint64 {
 // copyEnd offers a copy of the state to which all was applied that the log has, committed or not: there is nobody
 // who could have decided otherwise. By the applier.
 func (r *replica) copyEnd() (*ownSnapshot, error) {
-	path := r.path + statedir.DotSnapshot + "end"
-	if _, err := r.state.Copy(path); err != nil {
+	path := r.Path + statedir.DotSnapshot + "end"
+	if _, err := r.State.Copy(path); err != nil {
 		return nil, err
 	}
 	defer os.Remove(path)
-	end := &replica{n: r.n, shard: r.shard, id: r.id, work: newMail(), change: make(chan struct{}), path: path, log: r.log}
-	end.debt = newDebt(end)
-	var err error
-	if end.state, err = kv.Open(path); err != nil {
+	state, err := kv.Open(path)
+	if err != nil {
 		return nil, err
 	}
-	defer end.state.Close()
-	if err = errors.Join(end.loadMembers(), end.applyTail()); err != nil {
+	defer state.Close()
+	end, err := r.Over(state)
+	if err == nil {
+		err = end.ApplyTail()
+	}
+	if err != nil {
 		return nil, err
 	}
-	s, err := end.copyState()
+	s, err := r.copyState(end, path)
 	if err != nil {
 		return nil, err
 	}

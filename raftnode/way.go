@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -16,6 +14,8 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 )
@@ -38,8 +38,6 @@ type way struct {
 
 const maxWay = 1 << 10 // bytes
 
-func (n *Node) wayPath() string { return filepath.Join(n.cfg.Dir, statedir.Shards, statedir.Way) }
-
 // GiveWay has this box leave its branch of the circle for the one of others, who have
 // admitted it under a number in the circle's shard. When it returns, Run ends with
 // ErrAnew, and the next start goes on from there. Before that, nothing is changed.
@@ -54,7 +52,7 @@ func (n *Node) GiveWay(ctx context.Context, id ident.ReplicaID, boxes []ident.Bo
 	if err := n.fetchTheirs(ctx, id, boxes); err != nil {
 		return fmt.Errorf("give way: %w", err)
 	}
-	if err := onefile.Keep(n.wayPath(), wire.MustMarshal(way{Old: old.id, New: id})); err != nil {
+	if err := onefile.Keep(n.folder.Path(statedir.Way), wire.MustMarshal(way{Old: old.ID, New: id})); err != nil {
 		return fmt.Errorf("give way: %w", err)
 	}
 	n.log.Info("gives way", "replica", id)
@@ -66,11 +64,11 @@ func (n *Node) GiveWay(ctx context.Context, id ident.ReplicaID, boxes []ident.Bo
 func (n *Node) resumeWay() error {
 	w, ok := n.wayToGo()
 	if !ok {
-		return inOrder([]func() error{n.turnBack, func() error { return onefile.Drop(n.wayPath()) }, n.dropTheirs})
+		return disk.InOrder([]func() error{n.turnBack, func() error { return onefile.Drop(n.folder.Path(statedir.Way)) }, n.dropTheirs})
 	}
 	steps, err := n.waySteps(w)
 	if err == nil {
-		err = inOrder(steps)
+		err = disk.InOrder(steps)
 	}
 	if err != nil {
 		return fmt.Errorf("give way: %w", err)
@@ -80,54 +78,32 @@ func (n *Node) resumeWay() error {
 
 // waySteps can be done again after any of them.
 func (n *Node) waySteps(w way) (steps []func() error, err error) {
-	states, err := n.stateFiles()
+	states, err := n.folder.Find(statedir.DotDB)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range states {
-		if s.shard != ident.CircleShard {
+		if s.Shard != ident.CircleShard {
 			steps = append(steps, n.asideSteps(s)...)
 		}
 	}
-	if old := (stateFile{ident.CircleShard, w.Old}); fileThere(n.statePath(old.shard, old.id)) {
+	if old := n.folder.Replica(ident.CircleShard, w.Old); disk.Exists(old.Path) {
 		steps = append(steps, n.asideSteps(old)...)
 	}
 	return append(steps,
 		func() error { return n.takeTheirs(w.New) },
-		func() error { return onefile.Drop(n.wayPath()) },
+		func() error { return onefile.Drop(n.folder.Path(statedir.Way)) },
 		n.dropTheirs), nil
-}
-
-type stateFile struct {
-	shard ident.ShardID
-	id    ident.ReplicaID
-}
-
-func (n *Node) stateFiles() (list []stateFile, err error) {
-	files, err := os.ReadDir(filepath.Join(n.cfg.Dir, statedir.Shards))
-	for _, f := range files {
-		if shard, id, ok := parseStateName(f.Name()); ok {
-			list = append(list, stateFile{shard, id})
-		}
-	}
-	return list, err
-}
-
-func fileThere(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // asideSteps make a state, with all that its log has, a branch. What only it has goes
 // into the journal first, so that readers here see it from the start.
-func (n *Node) asideSteps(f stateFile) []func() error {
-	r := &replica{n: n, shard: f.shard, id: f.id, work: newMail(), change: make(chan struct{}), path: n.statePath(f.shard, f.id)}
-	r.debt = newDebt(r)
+func (n *Node) asideSteps(r *disk.Replica) []func() error {
 	return []func() error{
 		func() error { return n.finishState(r) },
-		func() error { return n.forgetLog(f.shard) },
+		func() error { return n.folder.ForgetLog(r.Shard) },
 		func() error {
-			for _, p := range []string{n.numberPath(f.shard), n.eraPath(f.shard), r.lostPath(), r.resetPath(), r.secondPath()} {
+			for _, p := range []string{n.folder.ShardPath(r.Shard, statedir.DotUsed), n.folder.ShardPath(r.Shard, statedir.DotEra), r.Path + statedir.DotLost, r.Path + statedir.DotReset, r.Path + statedir.DotSecond} {
 				if err := onefile.Drop(p); err != nil {
 					return err
 				}
@@ -135,11 +111,11 @@ func (n *Node) asideSteps(f stateFile) []func() error {
 			return nil
 		},
 		func() error {
-			n.log.Info("branch put aside", "shard", f.shard, "replica", f.id)
-			if fileThere(branchPath(r)) && neverBegan(r.path) { // the box turned back, and the branch has all
-				return onefile.Remove(r.path)
+			n.log.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
+			if disk.Exists(r.BranchPath()) && neverBegan(r.Path) { // the box turned back, and the branch has all
+				return onefile.Remove(r.Path)
 			}
-			return onefile.Rename(r.path, branchPath(r))
+			return onefile.Rename(r.Path, r.BranchPath())
 		},
 	}
 }
@@ -150,53 +126,47 @@ func neverBegan(path string) bool {
 	if err != nil {
 		return false
 	}
-	empty := appliedIndex(state) == 0
-	return state.Close() == nil && empty
+	index, _ := state.Applied()
+	return state.Close() == nil && index == 0
 }
 
 // finishState brings a state to the end of its log. One that is damaged stays as it is, and openBranch tells of it:
 // the box must start all the same.
-func (n *Node) finishState(r *replica) error {
-	r.log = n.cfg.Log.Shard(r.shard)
-	err := r.openLast()
+func (n *Node) finishState(r *disk.Replica) error {
+	err := loadLast(r)
 	if errors.Is(err, kv.ErrDamaged) {
-		n.log.Error("state file damaged", "shard", r.shard, "err", err)
+		n.log.Error("state file damaged", "shard", r.Shard, "err", err)
 		return n.journalLog(r)
 	}
 	if err != nil {
 		return err
 	}
-	err = r.loadMembers()
-	if err == nil && r.logGoesOn() {
-		err = r.applyTail()
+	if r.LogGoesOn() {
+		err = r.ApplyTail()
 	}
-	err = errors.Join(err, r.state.Flush())
-	if err == nil && r.shard != ident.CircleShard {
+	err = errors.Join(err, r.State.Flush())
+	if err == nil && r.Shard != ident.CircleShard {
 		err = n.journalBranch(r)
 	}
-	return errors.Join(err, r.state.Close())
+	return errors.Join(err, r.State.Close())
 }
 
-// openLast opens the state file; that which was kept aside as damaged, while none has come from another house.
-func (r *replica) openLast() (err error) {
-	if r.state, err = kv.Open(r.path); err != nil || appliedIndex(r.state) > 0 {
+// loadLast opens the state file; that which was kept aside as damaged, while none has come from another house.
+func loadLast(r *disk.Replica) error {
+	aside := r.Damaged()
+	if err := r.Load(); err != nil || r.Applied() > 0 || len(aside) == 0 {
 		return err
 	}
-	aside, err := statedir.Glob(r.path + statedir.DotDamaged + "*")
-	if err != nil || len(aside) == 0 {
+	if err := errors.Join(r.State.Close(), onefile.Rename(aside[0], r.Path)); err != nil {
 		return err
 	}
-	if err := errors.Join(r.state.Close(), onefile.Rename(aside[len(aside)-1], r.path)); err != nil {
-		return err
-	}
-	r.state, err = kv.Open(r.path)
-	return err
+	return r.Load()
 }
 
 // journalBranch keeps as writes what a state has and the one that was fetched has not.
-func (n *Node) journalBranch(r *replica) error {
-	path := n.theirsPath(r.shard)
-	if !fileThere(path) {
+func (n *Node) journalBranch(r *disk.Replica) error {
+	path := n.folder.ShardPath(r.Shard, statedir.DotTheirs)
+	if !disk.Exists(path) {
 		return nil
 	}
 	theirs, err := kv.Open(path)
@@ -204,13 +174,13 @@ func (n *Node) journalBranch(r *replica) error {
 		return err
 	}
 	defer theirs.Close()
-	hand := n.hand(r.id, n.namesOnDisk())
-	s, known := n.journalAtStart(r.shard)
+	hand := n.hand(r.ID, n.namesOnDisk())
+	s, known := n.journalAtStart(r.Shard)
 	if s == nil {
 		return nil
 	}
 	for {
-		ws, err := n.differences(r.state, theirs, hand, known)
+		ws, err := n.differences(r.State, theirs, hand, known)
 		if err != nil || len(ws) == 0 {
 			return err
 		}
@@ -224,11 +194,11 @@ func (n *Node) journalBranch(r *replica) error {
 }
 
 // journalLog keeps as writes what the log has of a state that is damaged: all since the sides parted, unless it was cut.
-func (n *Node) journalLog(r *replica) error {
-	if r.shard == ident.CircleShard {
+func (n *Node) journalLog(r *disk.Replica) error {
+	if r.Shard == ident.CircleShard {
 		return nil
 	}
-	s, known := n.journalAtStart(r.shard)
+	s, known := n.journalAtStart(r.Shard)
 	if s == nil {
 		return nil
 	}
@@ -241,14 +211,14 @@ func (n *Node) journalLog(r *replica) error {
 }
 
 // logged returns the writes that the log has, each behind the one before it. What has no bytes here any more was removed since.
-func (n *Node) logged(r *replica) (ws []catalog.Write, err error) {
-	first, err := r.log.FirstIndex()
+func (n *Node) logged(r *disk.Replica) (ws []catalog.Write, err error) {
+	first, err := r.Log.FirstIndex()
 	if err != nil {
 		return nil, err
 	}
 	known := map[catalog.WriteID]bool{}
-	err = r.entriesFrom(first, func(e *pb.Entry) error {
-		for _, w := range n.ownWrite(e) {
+	err = r.Entries(first, func(e *pb.Entry) error {
+		for _, w := range entry.Detached(e) {
 			if known[w.ID] || !n.hasBytes(w.Op.Content) {
 				continue
 			}
@@ -286,21 +256,9 @@ func (n *Node) journalAtStart(shard ident.ShardID) (*Space, map[catalog.WriteID]
 // takeTheirs puts the fetched records of the circle in place, as a replica that has
 // promised nothing yet.
 func (n *Node) takeTheirs(id ident.ReplicaID) error {
-	from := n.theirsPath(ident.CircleShard)
-	fresh := &replica{n: n, shard: ident.CircleShard, id: id, path: n.statePath(ident.CircleShard, id)}
-	if fileThere(fresh.path) { // up to the note, all was done
+	fresh := n.folder.Replica(ident.CircleShard, id)
+	if disk.Exists(fresh.Path) { // up to the note, all was done
 		return nil
 	}
-	theirs, err := kv.Open(from)
-	if err != nil {
-		return err
-	}
-	index, _ := theirs.Applied()
-	if err := theirs.Close(); err != nil {
-		return err
-	}
-	if err := fresh.beginReset(index); err != nil {
-		return err
-	}
-	return onefile.Rename(from, fresh.path)
+	return fresh.Adopt(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs))
 }

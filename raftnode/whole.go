@@ -28,7 +28,7 @@ func (n *Node) owesChunks(box ident.BoxID, shard ident.ShardID) bool {
 func (g *group) askWhole() {
 	for id, box := range g.mem.Boxes {
 		w, sending := g.whole[id], !g.sending[id].IsZero()
-		known := g.shard == ident.CircleShard || w.whole() && w.applied+matchSlack >= appliedIndex(g.rep.state) && g.brake.target == nil
+		known := g.shard == ident.CircleShard || w.whole() && w.applied+matchSlack >= g.rep.Applied() && g.brake.target == nil
 		if id == g.id || !g.n.beats.alive(box) || known && !sending && !g.toCompare(id) {
 			continue
 		}
@@ -47,7 +47,7 @@ func (n *Node) tellWhole(rep *replica) {
 }
 
 func (g *group) answerWhole(to ident.BoxID, withSum bool) {
-	t := tellWhole{Shard: g.shard, From: g.id, Busy: g.intake != noSnapshot, Applied: appliedIndex(g.rep.state)}
+	t := tellWhole{Shard: g.shard, From: g.id, Busy: g.intake != noSnapshot, Applied: g.rep.Applied()}
 	if g.rep.failure() == nil {
 		t.WholeTo = g.rep.debt.wholeTo(t.Applied) // Applied was read before: a later entry may add to the debt
 	}

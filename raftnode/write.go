@@ -11,6 +11,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
@@ -32,7 +33,7 @@ var ErrEnded = errors.New("box has ended")
 type pending struct {
 	write catalog.Write
 	done  chan struct{} // closed when res is set
-	res   result
+	res   entry.Result
 
 	// Readers here see a write that is journaled, or settled elsewhere while the
 	// replica here lags. Both are guarded by Space.mu.
@@ -87,10 +88,10 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	for waiting := passed || !s.apart(); waiting; {
 		select {
 		case <-p.done:
-			if insist > p.res.kept {
-				return p.res.write, p.res.kept, ErrNeedsHouse
+			if insist > p.res.Kept {
+				return p.res.Write, p.res.Kept, ErrNeedsHouse
 			}
-			return p.res.write, p.res.kept, nil
+			return p.res.Write, p.res.Kept, nil
 		case <-late.C:
 			waiting = false
 		case <-look.C:
@@ -115,7 +116,7 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	}
 	if out = s.tentative(p, out); !out.Status.Refused() && !s.promise(p) {
 		<-p.done
-		return p.res.write, p.res.kept, nil
+		return p.res.Write, p.res.Kept, nil
 	}
 	if !out.Status.Refused() && s.tentative(p, out).Status.Refused() { // a rival came just before the promise
 		s.shown.forget()
@@ -158,7 +159,7 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pe
 		return nil, ErrEnded
 	}
 	if era := s.eraNow(); s.inc == 0 || s.era != era {
-		s.inc, s.era, s.seq = newIncarnation(era), era, 0
+		s.inc, s.era, s.seq = entry.NewIncarnation(era), era, 0
 	}
 	w := catalog.Write{
 		ID:       catalog.WriteID{Box: s.n.cfg.Box, Inc: s.inc, Seq: s.seq + 1},
@@ -296,9 +297,9 @@ func (s *Space) send(life context.Context, p *pending) {
 		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
-		if err == nil && !res.again() && (s.takes(p, res.write) && s.makesGood(life, p, &res) || s.n.removed(s.id)) {
+		if err == nil && !res.Again() && (s.takes(p, res.Write) && s.makesGood(life, p, &res) || s.n.removed(s.id)) {
 			s.settled(life, p, res)
-			s.tellFate(p, res.write)
+			s.tellFate(p, res.Write)
 			return
 		}
 		switch {
@@ -306,7 +307,7 @@ func (s *Space) send(life context.Context, p *pending) {
 			s.roomElsewhere(life, w)
 		case err != nil && life.Err() == nil:
 			s.n.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
-		case err == nil && res.write.Status == catalog.Unresolved && time.Since(began) > orphanAfter:
+		case err == nil && res.Write.Status == catalog.Unresolved && time.Since(began) > orphanAfter:
 			s.n.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
@@ -345,24 +346,24 @@ func (s *Space) waitFor(life context.Context, p *pending) bool {
 // A power cut may bring a write back that an earlier run saw settled, and of which
 // all is garbage since: it is offered without its chunks, so that the state, which
 // remembers it, can say so. To a state that does not, it is nothing without them.
-func (s *Space) offer(ctx context.Context, w catalog.Write) (result, error) {
+func (s *Space) offer(ctx context.Context, w catalog.Write) (entry.Result, error) {
 	if s.n.removed(s.id) {
-		return result{write: catalog.Outcome{Status: catalog.NotFound}}, nil
+		return entry.Result{Write: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.spread(ctx, w.Op.Content)
 	if errors.Is(err, chunk.ErrMissing) && !s.accepts(w.ID.Inc) {
 		holders, err = nil, nil
 	}
 	if err != nil {
-		return result{}, err
+		return entry.Result{}, err
 	}
 	body, err := catalog.EncodeWrite(w)
 	if err != nil {
-		return result{}, err
+		return entry.Result{}, err
 	}
 	ctx, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	return s.n.settle(ctx, s.id, writeKey(w.ID), entry{Kind: entryWrite, Body: body, Holders: holders})
+	return s.n.settle(ctx, s.id, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
 }
 
 // settled forgets a write whose outcome raft decided. The log here, or a majority
@@ -370,9 +371,9 @@ func (s *Space) offer(ctx context.Context, w catalog.Write) (result, error) {
 //
 // Invariant: before anybody is answered, the write is in the state here, or in the
 // log here, or in the journal: a crash does not hide it from readers at this box.
-func (s *Space) settled(life context.Context, p *pending, res result) {
+func (s *Space) settled(life context.Context, p *pending, res entry.Result) {
 	rep := s.here()
-	lags := rep != nil && (appliedIndex(rep.state) < res.write.Index || res.write.Index > 0 && s.lacks(p.write.ID))
+	lags := rep != nil && (rep.Applied() < res.Write.Index || res.Write.Index > 0 && s.lacks(p.write.ID))
 	era := s.eraNow()
 	if lags {
 		if err := s.keep(p); err != nil {
@@ -382,7 +383,7 @@ func (s *Space) settled(life context.Context, p *pending, res result) {
 	s.mu.Lock()
 	s.seeing = nil
 	if rep == nil {
-		s.seen = max(s.seen, res.write.Index)
+		s.seen = max(s.seen, res.Write.Index)
 		s.recent = append(s.recent[max(0, len(s.recent)-maxRecent+1):], p.write)
 	}
 	if p.lagging = lags; !lags {
@@ -393,7 +394,7 @@ func (s *Space) settled(life context.Context, p *pending, res result) {
 	s.mu.Unlock()
 	s.changed()
 	switch {
-	case !lags || !s.caughtUp(life, res.write.Index):
+	case !lags || !s.caughtUp(life, res.Write.Index):
 	case s.eraNow() != era || s.lacks(p.write.ID): // who decided it may be lost, before anybody here had it
 		pause(life, retryMin)
 		s.offerAgain(p)
@@ -407,7 +408,7 @@ func (s *Space) settled(life context.Context, p *pending, res result) {
 // lacks reports whether there is a state here that has not decided a write.
 func (s *Space) lacks(id catalog.WriteID) (lacks bool) {
 	if rep := s.here(); rep != nil {
-		_ = rep.state.View(func(r kv.Reader) error { // one that cannot be read is as good as none
+		_ = rep.State.View(func(r kv.Reader) error { // one that cannot be read is as good as none
 			lacks = !catalog.View{Reader: r}.Decided(id)
 			return nil
 		})
@@ -565,7 +566,7 @@ func (s *Space) pushOrder(m member.Set) []ident.BoxID {
 // replica, else from the placement.
 func (s *Space) membership() member.Set {
 	if rep := s.here(); rep != nil {
-		return *rep.members.Load()
+		return *rep.Members()
 	}
 	m := member.None()
 	_ = s.n.Directory(func(v directory.View) error { // without a circle there are none
@@ -579,4 +580,19 @@ func (s *Space) membership() member.Set {
 		return nil
 	})
 	return m
+}
+
+// eraNow returns the era in which the state here is, without one that of which the circle knows.
+func (s *Space) eraNow() uint64 {
+	if rep := s.n.replica(s.id); rep != nil && rep.Applied() > 0 {
+		return rep.Members().Era
+	}
+	return s.n.placedEra(s.id)
+}
+
+// accepts reports whether writes that are accepted now have this incarnation.
+func (s *Space) accepts(inc uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.inc == inc
 }
