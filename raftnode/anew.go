@@ -64,7 +64,7 @@ func (n *Node) keepOwn(shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	return n.Space(shard).keepAll()
+	return n.Space(shard).out.KeepAll()
 }
 
 // seeNewest asks another box for all that is decided by now. What readers here have seen before may

@@ -125,7 +125,7 @@ func (n *Node) tryAgain(rep *replica, why error) {
 func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.Store) error {
 	s := n.Space(rep.Shard)
 	hand := n.hand(branch, n.namesHere())
-	known := s.waiting() // and what is brought now: it may be decided before all is compared
+	known := s.out.IDs() // and what is brought now: it may be decided before all is compared
 	for {
 		ws, err := n.differences(rep.State, theirs, hand, known)
 		if err != nil || len(ws) == 0 {

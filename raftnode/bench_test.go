@@ -15,6 +15,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
+	"redhen/raftnode/outbox"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
 )
@@ -60,11 +61,11 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 }
 
 // addWaiting accepts and keeps one write.
-func addWaiting(tb testing.TB, s *Space, i int) *pending {
+func addWaiting(tb testing.TB, s *Space, i int) *outbox.Write {
 	tb.Helper()
 	p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
 	if err == nil {
-		err = s.keep(p)
+		err = p.Keep()
 	}
 	if err != nil {
 		tb.Fatal(err)

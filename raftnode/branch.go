@@ -143,7 +143,7 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 		return n.compare(b, rep.State)
 	case rep != nil || n.placedHere(b.shard):
 		return false, errNoReplica
-	case n.now().Before(b.next) || len(n.Space(b.shard).waiting()) > 0:
+	case n.now().Before(b.next) || len(n.Space(b.shard).out.IDs()) > 0:
 		return false, nil
 	}
 	b.next = n.now().Add(snapshotHold) // the same copy would be given again
@@ -161,7 +161,7 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 func (n *Node) compare(b *branch, theirs *kv.Store) (done bool, err error) {
 	s := n.Space(b.shard)
 	hand := n.hand(b.id, n.namesHere())
-	ws, err := n.differences(b.state, theirs, hand, s.waiting())
+	ws, err := n.differences(b.state, theirs, hand, s.out.IDs())
 	if err == nil && len(ws) == 0 { // what was brought and is not decided still differs
 		ws, err = n.differences(b.state, theirs, hand, nil)
 		return err == nil && len(ws) == 0, err
@@ -182,39 +182,11 @@ func (n *Node) placedHere(shard ident.ShardID) (here bool) {
 	return here
 }
 
-// waiting are the IDs of the writes that wait here to be decided.
-func (s *Space) waiting() map[catalog.WriteID]bool {
-	ids := map[catalog.WriteID]bool{}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.pending {
-		ids[p.write.ID] = true
-	}
-	return ids
-}
-
 // keepBranch keeps writes of a branch and offers them.
 func (s *Space) keepBranch(ws []catalog.Write) error {
-	s.keeping.Lock()
-	defer s.keeping.Unlock()
-	s.mu.Lock()
-	err := s.openJournal()
-	s.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if err := s.journal.Append(ws...); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.seeing = nil
-	for _, w := range ws {
-		p := newPending(w, true)
-		s.pending = append(s.pending, p)
-		s.n.spawn(func(ctx context.Context) { s.send(ctx, p) })
-	}
-	return nil
+	kept, err := s.out.Import(ws)
+	s.dispatch(kept...)
+	return err
 }
 
 // bringRecords brings home what the branch knows of people and spaces.

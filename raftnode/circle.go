@@ -190,7 +190,7 @@ func (n *Node) giveUp(g *group) {
 		return
 	}
 	if g.shard != ident.CircleShard {
-		if err := n.Space(g.shard).keepAll(); err != nil {
+		if err := n.Space(g.shard).out.KeepAll(); err != nil {
 			n.trouble(g.shard, err)
 			return
 		}

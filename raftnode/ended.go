@@ -96,7 +96,7 @@ func (n *Node) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
 	case <-ctx.Done():
 		return false
 	case was := <-held:
-		if was || len(n.Space(shard).waiting()) > 0 { // each write ends at its next offer
+		if was || len(n.Space(shard).out.IDs()) > 0 { // each write ends at its next offer
 			return false
 		}
 	}
@@ -117,16 +117,11 @@ func (n *Node) dropReplica(shard ident.ShardID) (held bool) {
 }
 
 // dropJournal removes a journal in which nothing waits.
-func (s *Space) dropJournal() (err error) {
-	s.keeping.Lock()
-	defer s.keeping.Unlock()
+func (s *Space) dropJournal() error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.journal != nil {
-		err = s.journal.Close()
-	}
-	s.journal, s.recent, s.seen = nil, nil, 0
-	return errors.Join(err, s.n.journalPaths(s.id).Remove(s.n.cfg.FS))
+	s.recent, s.seen = nil, 0
+	s.mu.Unlock()
+	return s.out.Remove()
 }
 
 // dropFiles removes the notes of a shard and all that was kept aside of it. The note of its used numbers stays: after

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
@@ -27,7 +28,7 @@ func (n *Node) FilesOf(shard ident.ShardID) []string {
 	for _, b := range n.unmerged() { // open, whether it has a name or not
 		states = append(states, filepath.Base(b.path))
 	}
-	journals, _ := n.cfg.FS.ReadDir(n.journalDir())
+	journals, _ := n.cfg.FS.ReadDir(filepath.Join(n.cfg.Dir, statedir.Journals))
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
 }
 

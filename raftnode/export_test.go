@@ -189,6 +189,9 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 		return 0, err
 	}
 	defer n.end()
+	if err := n.openJournals(); err != nil {
+		return 0, err
+	}
 	b, err := onefile.Read(n.folder.Path(statedir.Way), maxWay)
 	var w way
 	if err == nil {

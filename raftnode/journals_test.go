@@ -31,7 +31,7 @@ func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 	if err := n.end(); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range n.journalPaths(space) {
+	for _, path := range n.journals.Paths(space) {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestAJournalOutlivesItsDirectory(t *testing.T) {
 		n.following(7, boxNamed(t, "other").BoxID())
 		time.Sleep(apartAfter + time.Second)
 		_, _, err := n.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
-		if err := errors.Join(err, n.end(), os.RemoveAll(n.journalDir()), os.Remove(n.journalPaths(7)[2])); err != nil {
+		if err := errors.Join(err, n.end(), os.RemoveAll(filepath.Join(n.cfg.Dir, statedir.Journals)), os.Remove(n.journals.Paths(7)[2])); err != nil {
 			t.Fatal(err)
 		}
 		n.start()
@@ -141,13 +141,13 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	defer theirs.Close()
 	decided, ended := 0, make(chan struct{})
 	decide := func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, p := range slices.Clone(s.pending) {
-			s.drop(p)
+		for _, p := range s.out.Writes() {
+			p.Drop()
 			decided++
 		}
-		s.closed = decided > 2*all // it would go on for ever
+		if decided > 2*all { // it would go on for ever
+			s.close()
+		}
 	}
 	go func() {
 		defer close(ended)

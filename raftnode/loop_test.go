@@ -364,7 +364,7 @@ func TestWhatCannotBeSentHoldsNothingElseUp(t *testing.T) {
 		}
 		n.spawn(func(life context.Context) { s.send(life, p) })
 		select {
-		case <-p.done:
+		case <-p.Settled():
 		case <-time.After(20 * time.Second):
 			t.Error("a small write waits for large ones that nobody can take")
 		}
@@ -406,7 +406,7 @@ func TestAWriteOutlivesWhatItBuildsOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * orphanAfter)
-		if left := s.waiting(); len(left) > 0 {
+		if left := s.out.IDs(); len(left) > 0 {
 			t.Errorf("%d writes wait", len(left))
 		}
 		if e, err := s.Stat(t.Context(), "f"); err != nil || e.Size != 1 {

@@ -84,7 +84,7 @@ var mutants = []mutant{
 	{name: "two voters in a house", story: circles, does: always},
 	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},
 	{name: "acknowledge before the second house", story: circles,
-		does: `if !s.apart() { return catalog.Outcome{Status: catalog.Done, Version: p.write.ID}, 2, nil }`},
+		does: `if !s.apart() { return catalog.Outcome{Status: catalog.Done, Version: p.ID}, 2, nil }`},
 	{name: "read without ReadIndex", story: circles,
 		does: `if s.here() != nil { return nil }`},
 	{name: "lose the vote on restart", story: "TestAVoteOutlivesARestart", does: `h.vote = 0`},

@@ -28,6 +28,7 @@ import (
 	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
+	"redhen/raftnode/outbox"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/transport"
 	"redhen/raftnode/vfs"
@@ -101,6 +102,7 @@ type Node struct {
 	exchange *exchange.Exchange
 	machine  directory.Machine
 	folder   *disk.Folder
+	journals outbox.Config
 	mail     *mail
 	tallies  *tallies
 	walls    walls
@@ -108,15 +110,15 @@ type Node struct {
 	boot     uint64 // drawn at every start: of beats, and the incarnation of write IDs
 
 	// Run's loop only.
-	groups  map[ident.ShardID]*group
-	dirty   []*group
-	unbegun map[ident.ShardID]bool // replicas that could not be made: the disk was full, perhaps
-	outbox  map[ident.BoxID]*frame
-	outSize map[ident.BoxID]int
-	beats   *beats
-	outside outside
-	fatal   error
-	quit    bool
+	groups     map[ident.ShardID]*group
+	dirty      []*group
+	unbegun    map[ident.ShardID]bool // replicas that could not be made: the disk was full, perhaps
+	frames     map[ident.BoxID]*frame
+	frameBytes map[ident.BoxID]int
+	beats      *beats
+	outside    outside
+	fatal      error
+	quit       bool
 
 	mu       sync.Mutex // guards what follows
 	replicas map[ident.ShardID]*replica
@@ -171,32 +173,33 @@ func newNode(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		cfg:      cfg,
-		log:      cfg.Logger,
-		mail:     newMail(),
-		room:     newRoom(),
-		boot:     rand.Uint64(),
-		groups:   map[ident.ShardID]*group{},
-		unbegun:  map[ident.ShardID]bool{},
-		outbox:   map[ident.BoxID]*frame{},
-		outSize:  map[ident.BoxID]int{},
-		replicas: map[ident.ShardID]*replica{},
-		spaces:   map[ident.ShardID]*Space{},
-		waiting:  map[awaited][]chan entry.Result{},
-		houses:   map[ident.BoxID]ident.HouseID{},
-		known:    map[ident.BoxID]bool{},
-		news:     make(chan struct{}),
-		troubles: map[ident.ShardID]error{},
-		mends:    map[ident.ShardID]mends{},
-		leaders:  map[ident.ShardID]ident.BoxID{},
-		distance: map[ident.BoxID]time.Duration{},
-		heard:    map[ident.BoxID]time.Time{},
-		started:  make(chan struct{}),
+		cfg:        cfg,
+		log:        cfg.Logger,
+		mail:       newMail(),
+		room:       newRoom(),
+		boot:       rand.Uint64(),
+		groups:     map[ident.ShardID]*group{},
+		unbegun:    map[ident.ShardID]bool{},
+		frames:     map[ident.BoxID]*frame{},
+		frameBytes: map[ident.BoxID]int{},
+		replicas:   map[ident.ShardID]*replica{},
+		spaces:     map[ident.ShardID]*Space{},
+		waiting:    map[awaited][]chan entry.Result{},
+		houses:     map[ident.BoxID]ident.HouseID{},
+		known:      map[ident.BoxID]bool{},
+		news:       make(chan struct{}),
+		troubles:   map[ident.ShardID]error{},
+		mends:      map[ident.ShardID]mends{},
+		leaders:    map[ident.ShardID]ident.BoxID{},
+		distance:   map[ident.BoxID]time.Duration{},
+		heard:      map[ident.BoxID]time.Time{},
+		started:    make(chan struct{}),
 	}
 	n.folder = &disk.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: knownCircle{n}, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{Directory: &n.machine, HouseOf: n.houseOf},
 	}
+	n.journals = outbox.Config{Box: cfg.Box, Dir: cfg.Dir, FS: cfg.FS, Logger: cfg.Logger, Now: cfg.Now}
 	n.opened = n.now()
 	n.life, n.end = context.WithCancel(context.Background())
 	for _, b := range cfg.Known {
@@ -296,29 +299,29 @@ func (n *Node) work() {
 			}
 		}
 	}
-	for to := range n.outbox {
+	for to := range n.frames {
 		n.sendFrame(to)
 	}
 }
 
 // post adds something of about size bytes to the next frame for a box.
 func (n *Node) post(to ident.BoxID, add func(*frame), size int) {
-	f := n.outbox[to]
+	f := n.frames[to]
 	if f == nil {
 		f = &frame{}
-		n.outbox[to] = f
+		n.frames[to] = f
 	}
 	add(f)
-	n.outSize[to] += size + 16
-	if n.outSize[to] > maxFrame/2 {
+	n.frameBytes[to] += size + 16
+	if n.frameBytes[to] > maxFrame/2 {
 		n.sendFrame(to)
 	}
 }
 
 func (n *Node) sendFrame(to ident.BoxID) {
-	f := n.outbox[to]
-	delete(n.outbox, to)
-	delete(n.outSize, to)
+	f := n.frames[to]
+	delete(n.frames, to)
+	delete(n.frameBytes, to)
 	if f != nil && !f.empty() {
 		n.cfg.Net.Send(to, encodeFrame(f))
 	}

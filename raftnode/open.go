@@ -19,7 +19,7 @@ import (
 // openAll opens the replicas and the journals found on disk.
 func (n *Node) openAll() error {
 	dir := n.folder.Dir
-	if err := errors.Join(vfs.OS{}.MkdirAll(dir), n.cfg.FS.MkdirAll(n.journalDir())); err != nil {
+	if err := errors.Join(vfs.OS{}.MkdirAll(dir), n.openJournals()); err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
 	if err := n.resumeWay(); err != nil {
@@ -50,9 +50,6 @@ func (n *Node) openAll() error {
 		return fmt.Errorf("open node: %w", err)
 	}
 	if err := n.openBranches(); err != nil {
-		return err
-	}
-	if err := n.openJournals(); err != nil {
 		return err
 	}
 	return n.openTails()

@@ -134,14 +134,6 @@ func (g *group) offerDropped(m *pb.Message) {
 
 // offerFound offers writes that nobody here has seen or waits for, as far as their bytes are here.
 func (s *Space) offerFound(ws []catalog.Write) {
-	known := s.waiting()
-	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return known[w.ID] || !s.n.hasBytes(w.Op.Content) })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range ws {
-		p := newPending(w, false)
-		p.insists = true
-		s.pending = append(s.pending, p)
-		s.n.spawn(func(ctx context.Context) { s.send(ctx, p) })
-	}
+	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.n.hasBytes(w.Op.Content) })
+	s.dispatch(s.out.Adopt(ws, false)...)
 }

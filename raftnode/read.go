@@ -299,7 +299,7 @@ func (s *Space) askBox(ctx context.Context, q readCallOf, box ident.BoxID) (r re
 
 // unsettled returns what another box must know to show what readers here have seen.
 func (s *Space) unsettled(recent bool) (index uint64, own [][]byte) {
-	ws := s.visible()
+	ws := s.out.Visible()
 	if recent {
 		s.mu.Lock()
 		ws = append(slices.Clone(s.recent), ws...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"redhen/provision/ident"
@@ -75,18 +74,9 @@ func (n *Node) listing(ctx context.Context, h chunk.Hash) ([]byte, error) {
 
 // neededByJournals tells what the unsettled writes of this box need, journaled or not.
 func (n *Node) neededByJournals(ctx context.Context, tell func(chunk.Hash)) error {
-	n.mu.Lock()
-	spaces := maps.Clone(n.spaces)
-	n.mu.Unlock()
-	for _, s := range spaces {
-		s.mu.Lock()
-		var contents []*manifest.Content
-		for _, p := range s.pending {
-			contents = append(contents, p.write.Op.Content)
-		}
-		s.mu.Unlock()
-		for _, c := range contents {
-			if err := n.walk(ctx, c, tell); err != nil {
+	for _, s := range n.allSpaces() {
+		for _, p := range s.out.Writes() {
+			if err := n.walk(ctx, p.Op.Content, tell); err != nil {
 				return err
 			}
 		}

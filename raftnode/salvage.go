@@ -56,7 +56,7 @@ func (n *Node) keepReadable(shard ident.ShardID, ws []catalog.Write) error {
 		return nil
 	}
 	s := n.Space(shard)
-	known := s.waiting()
+	known := s.out.IDs()
 	fresh := slices.DeleteFunc(slices.Clone(ws), func(w catalog.Write) bool { return known[w.ID] })
 	if len(fresh) == 0 {
 		return nil

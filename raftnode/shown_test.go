@@ -43,12 +43,12 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 		case 0, 1:
 			addWaiting(t, s, 1000+i)
 		case 2: // a write of this box is committed, and the state has it
-			if len(s.pending) == 0 {
+			if len(s.out.Writes()) == 0 {
 				continue
 			}
-			p := s.pending[rng.IntN(len(s.pending))]
+			p := s.out.Writes()[rng.IntN(len(s.out.Writes()))]
 			index++
-			applyWrite(t, rep, index, p.write)
+			applyWrite(t, rep, index, p.Write)
 			s.settled(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
 		case 3: // one of another box
 			index++
@@ -62,9 +62,9 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 		}
 		var want []string
 		var kept []catalog.Write
-		for _, p := range s.pending {
-			if p.journaled || p.lagging {
-				kept = append(kept, p.write)
+		for _, p := range s.out.Writes() {
+			if len(kept) < s.out.Status().Journaled { // those come first
+				kept = append(kept, p.Write)
 			}
 		}
 		err := viewWith(rep, kept, func(v catalog.View) error {
@@ -115,32 +115,6 @@ func TestReadersDoNotShareALayer(t *testing.T) {
 		addWaiting(t, s, 100+i)
 	}
 	wg.Wait()
-}
-
-// TestKeptAndSettledAtOnce guards that a write that settles while it goes to the
-// journal does not stay in it.
-func TestKeptAndSettledAtOnce(t *testing.T) {
-	s, _ := waitingSpace(t, 0)
-	var wg sync.WaitGroup
-	for i := range 100 {
-		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1}, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		wg.Go(func() {
-			if err := s.keep(p); err != nil {
-				t.Error(err)
-			}
-		})
-		wg.Go(func() { s.settled(context.Background(), p, entry.Result{}) })
-	}
-	wg.Wait()
-	if all, journaled := s.counts(); all != 0 || journaled != 0 {
-		t.Errorf("%d writes wait, %d in the journal", all, journaled)
-	}
-	if s.journal != nil && s.journal.Len() != 0 {
-		t.Errorf("the journal holds %d writes that are settled", s.journal.Len())
-	}
 }
 
 // TestTheNextBoxIsAskedBeside guards that a box that hangs does not hold a reader up,

@@ -16,9 +16,9 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/entry"
-	"redhen/raftnode/journal"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/outbox"
 )
 
 // ErrNoSpace says that the circle has no such space.
@@ -27,27 +27,18 @@ var ErrNoSpace = errors.New("no such space")
 // Space is one space as this box gives it to people: reads from the nearest
 // replica, and one path for every write. Its methods are safe for concurrent use.
 type Space struct {
-	n  *Node
-	id ident.ShardID
+	n     *Node
+	id    ident.ShardID
+	out   *outbox.Outbox
+	slots chan struct{} // bounds the writes that are sent side by side
+	shown shown
+	sums  sums
+	rules atomic.Pointer[catalog.Rules] // once they change no more
 
-	mu       sync.Mutex // guards what follows
-	inc      uint64     // incarnation of the writes that are accepted now; zero: none was yet
-	era      uint64     // of the space, in which they are
-	seq      uint64
-	pending  []*pending // accepted or on their way, in order
-	journal  *journal.Journal
-	change   chan struct{}
-	seen     uint64          // index up to which readers here were answered without a replica here
-	recent   []catalog.Write // the last ones settled while no replica was here
-	slots    chan struct{}   // bounds the writes that are sent side by side
-	closed   bool            // the Node has ended: nothing is accepted any more
-	seeing   []catalog.Write // what visible returned last; nil: to be gathered. Never changed, only replaced
-	seeingAt uint64          // the level of those
-
-	keeping sync.Mutex // held while writes go to the journal, and while it is opened and closed; before mu
-	shown   shown
-	sums    sums
-	rules   atomic.Pointer[catalog.Rules] // once they change no more
+	mu     sync.Mutex // guards what follows
+	change chan struct{}
+	seen   uint64          // index up to which readers here were answered without a replica here
+	recent []catalog.Write // the last ones settled while no replica was here
 }
 
 // Space returns the space of an ID, also while this box knows nothing of it yet.
@@ -56,7 +47,11 @@ func (n *Node) Space(id ident.ShardID) *Space {
 	defer n.mu.Unlock()
 	s := n.spaces[id]
 	if s == nil {
-		s = &Space{n: n, id: id, change: make(chan struct{}), slots: make(chan struct{}, settleTogether), closed: n.ended}
+		s = &Space{n: n, id: id, change: make(chan struct{}), slots: make(chan struct{}, settleTogether)}
+		s.out = outbox.New(n.journals, outbox.Space{ID: id, Level: s.level, Foresee: s.foresee})
+		if n.ended {
+			s.close()
+		}
 		n.spaces[id] = s
 	}
 	return s
@@ -106,7 +101,7 @@ func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, ope
 // above returns what readers here see above the state of a replica: what this box keeps, and while the space is apart
 // all that the log has, too. A part of that was decided, and answered as kept in two houses; which, only a box knows that is away.
 func (s *Space) above(rep *replica) []catalog.Write {
-	ws := s.visible()
+	ws := s.out.Visible()
 	tail := rep.undecided
 	if !rep.apart() {
 		tail = rep.stillShown
@@ -243,39 +238,11 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return b, nil
 }
 
-// openJournal opens the space's journal, creating it.
-func (s *Space) openJournal() error {
-	if s.closed {
-		return ErrEnded
-	}
-	if s.journal != nil {
-		return nil
-	}
-	j, err := journal.Open(s.n.cfg.FS, s.n.journalPaths(s.id), s.n.log)
-	if err != nil {
-		return err
-	}
-	s.journal = j
-	return nil
-}
-
-// close puts what is not settled into the journal, so that a planned stop loses
-// nothing that was on its way.
+// close has the space accept no more.
 func (s *Space) close() {
-	if err := s.keep(nil); err != nil {
+	if err := s.out.Close(); err != nil {
 		s.n.log.Warn("journal at the end", "shard", s.id, "err", err)
 	}
-	s.keeping.Lock()
-	defer s.keeping.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.journal != nil {
-		if err := s.journal.Close(); err != nil {
-			s.n.log.Warn("close journal", "shard", s.id, "err", err)
-		}
-		s.journal = nil
-	}
-	s.closed = true
 }
 
 // openTails takes up what this box wrote and has in its log, applied or not before
@@ -292,14 +259,7 @@ func (n *Node) openTails() error {
 			return fmt.Errorf("log of space %s: %w", shard, err)
 		}
 		rep.undecided() // readers saw what was applied and is not in the state's file yet: it stays in sight
-		s := n.Space(shard)
-		for _, w := range ws {
-			if !slices.ContainsFunc(s.pending, func(p *pending) bool { return p.write.ID == w.ID }) {
-				p := newPending(w, false)
-				p.lagging = true
-				s.pending = append(s.pending, p)
-			}
-		}
+		n.Space(shard).out.Adopt(ws, true)
 	}
 	return nil
 }
@@ -323,18 +283,20 @@ func (r *replica) tailWrites() (ws []catalog.Write, err error) {
 
 // resumeJournals sends what earlier runs accepted.
 func (n *Node) resumeJournals() {
-	n.mu.Lock()
-	spaces := maps.Clone(n.spaces)
-	n.mu.Unlock()
-	for _, s := range spaces { // a Space is never locked behind the Node: it asks the Node while it is locked
-		s.mu.Lock()
-		for _, p := range s.pending {
-			if p.write.ID.Inc != s.inc { // of this run, somebody sends it already
-				n.spawn(func(ctx context.Context) { s.send(ctx, p) })
+	for _, s := range n.allSpaces() {
+		for _, p := range s.out.Writes() {
+			if !s.out.Accepts(p.ID.Inc) { // of this run, somebody sends it already
+				s.dispatch(p)
 			}
 		}
-		s.mu.Unlock()
 	}
+}
+
+// allSpaces returns those that anybody has asked for.
+func (n *Node) allSpaces() map[ident.ShardID]*Space {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.spaces)
 }
 
 // apart reports whether no majority of the space's houses has been in reach for

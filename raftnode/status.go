@@ -137,9 +137,9 @@ func (n *Node) addSpaces(shards map[ident.ShardID]ShardStatus) {
 	damaged := slices.Clone(n.damaged)
 	n.mu.Unlock()
 	for id, s := range spaces {
-		pending, journaled := s.counts()
-		if sh, ok := shards[id]; ok || pending > 0 {
-			sh.Shard, sh.Pending, sh.Journaled, sh.Recopied = id, pending, journaled, s.recopied()
+		out := s.out.Status()
+		if sh, ok := shards[id]; ok || out.Waiting > 0 {
+			sh.Shard, sh.Pending, sh.Journaled, sh.Recopied = id, out.Waiting, out.Journaled, out.Recopied
 			shards[id] = sh
 		}
 	}
@@ -195,17 +195,6 @@ func (g *group) status() ShardStatus {
 		st.Members = append(st.Members, m)
 	}
 	return st
-}
-
-func (s *Space) counts() (all, journaled int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.pending {
-		if p.journaled {
-			journaled++
-		}
-	}
-	return len(s.pending), journaled
 }
 
 // CircleStatus asks every box that is in reach for its status; the first is this

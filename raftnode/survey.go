@@ -54,16 +54,8 @@ func (n *Node) survey(ctx context.Context, tell func(chunk.Hash)) (silent chunk.
 // forgetSettled has journals and states note on disk what is settled: a write that a power cut brought
 // back would wait for ever for bytes that were cleared away.
 func (n *Node) forgetSettled(reps map[ident.ShardID]*replica) (err error) {
-	n.mu.Lock()
-	spaces := maps.Clone(n.spaces)
-	n.mu.Unlock()
-	for _, s := range spaces {
-		s.mu.Lock()
-		j := s.journal
-		s.mu.Unlock()
-		if j != nil {
-			err = errors.Join(err, j.Sync())
-		}
+	for _, s := range n.allSpaces() {
+		err = errors.Join(err, s.out.Sync())
 	}
 	for _, rep := range reps {
 		err = errors.Join(err, rep.State.Flush())

@@ -175,17 +175,16 @@ func (n *Node) journalBranch(r *disk.Replica) error {
 	}
 	defer theirs.Close()
 	hand := n.hand(r.ID, n.namesOnDisk())
-	s, known := n.journalAtStart(r.Shard)
-	if s == nil {
-		return nil
-	}
+	out := n.Space(r.Shard).out
+	known := out.IDs()
 	for {
 		ws, err := n.differences(r.State, theirs, hand, known)
 		if err != nil || len(ws) == 0 {
 			return err
 		}
-		if err := s.journal.Append(ws...); err != nil {
-			return err
+		if _, err := out.Import(ws); err != nil {
+			n.log.Warn("to be compared later", "shard", r.Shard, "err", err)
+			return nil
 		}
 		for _, w := range ws {
 			known[w.ID] = true
@@ -198,14 +197,13 @@ func (n *Node) journalLog(r *disk.Replica) error {
 	if r.Shard == ident.CircleShard {
 		return nil
 	}
-	s, known := n.journalAtStart(r.Shard)
-	if s == nil {
-		return nil
-	}
+	out := n.Space(r.Shard).out
+	known := out.IDs()
 	ws, err := n.logged(r)
 	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return known[w.ID] })
 	for part := range slices.Chunk(ws, branchWrites) {
-		err = errors.Join(err, s.journal.Append(part...))
+		_, failed := out.Import(part)
+		err = errors.Join(err, failed)
 	}
 	return err
 }
@@ -237,20 +235,6 @@ func (n *Node) hasBytes(c *manifest.Content) bool {
 	var hs []chunk.Hash
 	err := n.walk(n.life, c, func(h chunk.Hash) { hs = append(hs, h) })
 	return err == nil && n.hasAll(hs)
-}
-
-// journalAtStart opens the journal of a space and tells what is in it; nil when it cannot be used now.
-func (n *Node) journalAtStart(shard ident.ShardID) (*Space, map[catalog.WriteID]bool) {
-	s := n.Space(shard)
-	if err := s.openJournal(); err != nil {
-		n.log.Warn("to be compared later", "shard", shard, "err", err)
-		return nil, nil
-	}
-	known := map[catalog.WriteID]bool{}
-	for _, w := range s.journal.Pending() {
-		known[w.ID] = true
-	}
-	return s, known
 }
 
 // takeTheirs puts the fetched records of the circle in place, as a replica that has

@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/member"
+	"redhen/raftnode/outbox"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/transport"
 )
@@ -25,33 +26,7 @@ import (
 var ErrNeedsHouse = errors.New("needs one more house")
 
 // ErrEnded says that the box is being stopped: nothing was kept.
-var ErrEnded = errors.New("box has ended")
-
-// pending is a write of this box that raft has not settled. While raft is quick
-// it lives in memory only and nobody was answered; before anybody is answered that
-// it is kept here, it stands in the journal.
-type pending struct {
-	write catalog.Write
-	done  chan struct{} // closed when res is set
-	res   entry.Result
-
-	// Readers here see a write that is journaled, or settled elsewhere while the
-	// replica here lags. Both are guarded by Space.mu.
-	journaled bool
-	lagging   bool
-	dropped   bool // it is no longer among Space.pending; guarded by Space.mu, too
-
-	// See promise.go; guarded by Space.mu.
-	insists  bool // nobody is answered with yes before it is decided
-	promised bool
-	status   catalog.Status // as it was decided; zero before
-	refusal  catalog.Status // that was foreseen when it went to the journal, which then promises nothing
-}
-
-// newPending takes up a write. A journal of level 1 does not say what it has promised: all, then.
-func newPending(w catalog.Write, journaled bool) *pending {
-	return &pending{write: w, journaled: journaled, promised: w.Promised || journaled && w.Level == 0, done: make(chan struct{})}
-}
+var ErrEnded = outbox.ErrClosed
 
 // Write has op happen in the space. It returns when the write is committed and
 // visible here, or, when that takes longer than answerAfter or the space is apart,
@@ -68,30 +43,32 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if insist > 1 && (s.apart() || s.membership().KeptIn(s.n.houseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
-	p, err := s.accept(author, op, insist > 1 || s.n.care.uploads.passed(op.Content))
+	passed := insist < 2 && s.n.care.uploads.passed(op.Content)
+	p, err := s.accept(author, op, insist > 1 || passed)
 	if err != nil {
 		return out, 0, err
 	}
 	s.n.care.uploads.named(op.Content)
-	s.n.spawn(func(life context.Context) { s.send(life, p) })
+	s.dispatch(p)
 	// mutant: acknowledge before the second house
-	return s.answer(ctx, p, insist)
+	return s.answer(ctx, p, insist, passed)
 }
 
-// answer waits for a write to settle, and keeps it here when that takes long.
-func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Outcome, int, error) {
+// answer waits for a write to settle, and keeps it here when that takes long. One whose bytes have passed this box
+// by cannot be kept here: for that an election is worth waiting for.
+func (s *Space) answer(ctx context.Context, p *outbox.Write, insist int, passed bool) (catalog.Outcome, int, error) {
 	late := time.NewTimer(answerAfter)
 	defer late.Stop()
 	look := time.NewTicker(answerAfter / 20)
 	defer look.Stop()
-	passed := p.insists && insist < 2 // an election is worth waiting for
 	for waiting := passed || !s.apart(); waiting; {
 		select {
-		case <-p.done:
-			if insist > p.res.Kept {
-				return p.res.Write, p.res.Kept, ErrNeedsHouse
+		case <-p.Settled():
+			res := p.Result()
+			if insist > res.Kept {
+				return res.Write, res.Kept, ErrNeedsHouse
 			}
-			return p.res.Write, p.res.Kept, nil
+			return res.Write, res.Kept, nil
 		case <-late.C:
 			waiting = false
 		case <-look.C:
@@ -102,8 +79,8 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 			waiting = false
 		}
 	}
-	err := s.keep(p)
-	out := catalog.Outcome{Status: catalog.Done, Version: p.write.ID}
+	err := p.Keep()
+	out := catalog.Outcome{Status: catalog.Done, Version: p.ID}
 	switch {
 	case err != nil:
 		return out, 0, fmt.Errorf("keep write: %w", err)
@@ -114,9 +91,9 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 	case insist > 1:
 		return out, 1, ErrNeedsHouse
 	}
-	if out = s.tentative(p, out); !out.Status.Refused() && !s.promise(p) {
-		<-p.done
-		return p.res.Write, p.res.Kept, nil
+	if out = s.tentative(p, out); !out.Status.Refused() && !p.Promise() {
+		res := p.Result()
+		return res.Write, res.Kept, nil
 	}
 	if !out.Status.Refused() && s.tentative(p, out).Status.Refused() { // a rival came just before the promise
 		s.shown.forget()
@@ -127,25 +104,23 @@ func (s *Space) answer(ctx context.Context, p *pending, insist int) (catalog.Out
 
 // tentative is the outcome as this house alone can know it: what the write does
 // to the state here. It is no yes unless the journal has promised one.
-func (s *Space) tentative(p *pending, out catalog.Outcome) catalog.Outcome {
+func (s *Space) tentative(p *outbox.Write, out catalog.Outcome) catalog.Outcome {
 	if rep := s.serving(); rep != nil {
 		_ = s.view(rep, func(v catalog.View) error { // the write is kept, whatever can be read now
-			if here, ok := v.Outcome(p.write.ID); ok {
+			if here, ok := v.Outcome(p.ID); ok {
 				out = here
 			}
 			return nil
 		})
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if p.refusal != 0 && p.status == 0 && !out.Status.Refused() {
-		return catalog.Outcome{Status: p.refusal}
+	if refusal := p.Refusal(); refusal != 0 && !out.Status.Refused() {
+		return catalog.Outcome{Status: refusal}
 	}
 	return out
 }
 
 // accept gives an operation its place in this box's order.
-func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pending, error) {
+func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*outbox.Write, error) {
 	level, now := s.level(), int64(0)
 	if op.Kind.Needs() > level {
 		return nil, ErrOldBox
@@ -153,147 +128,32 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*pe
 	if rep := s.serving(); rep != nil {
 		now, op.Saw = rep.clock().Time, s.saw(rep, op)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return nil, ErrEnded
-	}
-	if era := s.eraNow(); s.inc == 0 || s.era != era {
-		s.inc, s.era, s.seq = entry.NewIncarnation(era), era, 0
-	}
-	w := catalog.Write{
-		ID:       catalog.WriteID{Box: s.n.cfg.Box, Inc: s.inc, Seq: s.seq + 1},
-		Author:   author,
-		Time:     s.n.now().UnixMilli(),
-		Where:    s.n.houseName(),
-		After:    s.before(op),
-		Op:       op,
-		Accepted: now,
-	}.For(level)
-	w.Floor = w.ID.Seq
-	for _, p := range s.pending {
-		if p.write.ID.Inc == s.inc && !p.lagging {
-			w.Floor = min(w.Floor, p.write.ID.Seq)
-		}
-	}
-	if _, err := catalog.EncodeWrite(w); err != nil {
-		return nil, err
-	}
-	s.seq++
-	p := newPending(w, false)
-	p.insists = insists
-	s.pending = append(s.pending, p)
-	return p, nil
+	w := catalog.Write{Author: author, Where: s.n.houseName(), Op: op, Accepted: now}
+	return s.out.Accept(w, level, s.eraNow(), insists)
 }
 
-// before lists the unsettled writes here that op builds on: those that made,
-// moved or changed what it touches.
-func (s *Space) before(op catalog.Op) []catalog.WriteID {
-	var ids []catalog.WriteID
-	for _, p := range slices.Backward(s.pending) {
-		if len(ids) < catalog.MaxAfter && p.write.Op.Shares(p.write.ID, op) {
-			ids = append(ids, p.write.ID)
-		}
+// dispatch has writes of the outbox sent, each by itself.
+func (s *Space) dispatch(ps ...*outbox.Write) {
+	for _, p := range ps {
+		s.n.spawn(func(life context.Context) { s.send(life, p) })
 	}
-	return ids
-}
-
-// keep puts a write, and every unsettled one before it, into the journal; all of
-// them for nil. Readers and other writers do not wait for the disk meanwhile.
-//
-// Invariant: a write in the journal never builds on one that is only in memory.
-func (s *Space) keep(upTo *pending) error { return s.keepThem(upTo, false) }
-
-// keepAll puts every unsettled write into the journal, also those of which the log
-// here was the record: it is about to go.
-func (s *Space) keepAll() error { return s.keepThem(nil, true) }
-
-func (s *Space) keepThem(upTo *pending, lagging bool) error {
-	s.keeping.Lock()
-	defer s.keeping.Unlock()
-	fresh, err := s.toKeep(upTo, lagging)
-	if err != nil || len(fresh) == 0 {
-		return err
-	}
-	if err := s.journal.Append(s.forJournal(fresh)...); err != nil { // only who holds keeping changes s.journal
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.seeing = nil
-	for _, p := range fresh {
-		p.journaled = true
-		p.lagging = p.lagging && p.decided()
-		if p.dropped { // settled meanwhile
-			s.resolve(p)
-		}
-	}
-	return nil
-}
-
-// toKeep returns the writes up to one that no journal holds, and opens the journal
-// when there are any. Lagging ones, which the log here has, only when asked for, and
-// only if they are not decided and just waited for here.
-func (s *Space) toKeep(upTo *pending, lagging bool) (fresh []*pending, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.pending {
-		if !p.journaled && (!p.lagging || lagging && !p.decided()) {
-			fresh = append(fresh, p)
-		}
-		if p == upTo {
-			break
-		}
-	}
-	if len(fresh) == 0 {
-		return nil, nil
-	}
-	return fresh, s.openJournal()
-}
-
-// decided reports whether raft has settled the write.
-func (p *pending) decided() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// visible returns the kept writes that readers here must see. Nobody changes the list.
-func (s *Space) visible() []catalog.Write {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.pending) == 0 {
-		return nil
-	}
-	if level := s.level(); s.seeing == nil || s.seeingAt != level {
-		s.seeing, s.seeingAt = []catalog.Write{}, level
-		for _, p := range s.pending {
-			if p.journaled || p.lagging {
-				s.seeing = append(s.seeing, p.at(level))
-			}
-		}
-	}
-	return slices.Clip(s.seeing)
 }
 
 // send brings one write to the others until it is settled or the Node ends. What it builds on is settled before. A
 // state that has not heard of that after a long time never will: disks were lost that had it, or lied. Then it waits for nothing.
-func (s *Space) send(life context.Context, p *pending) {
+func (s *Space) send(life context.Context, p *outbox.Write) {
 	began := time.Now() // before the wait: else each of a chain would have its own minute
-	if !s.waitFor(life, p) {
+	if !p.Await(life) {
 		return
 	}
-	after, pause := p.write.After, retryMin
+	after, pause := p.After, retryMin
 	for life.Err() == nil {
 		select {
 		case s.slots <- struct{}{}: // for one try: what cannot be sent keeps nothing else from it
 		case <-life.Done():
 			return
 		}
-		w := s.offered(p)
+		w := p.At(s.level(), s.apart())
 		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
@@ -319,28 +179,6 @@ func (s *Space) send(life context.Context, p *pending) {
 	}
 }
 
-// waitFor waits until everything that a write builds on is settled.
-func (s *Space) waitFor(life context.Context, p *pending) bool {
-	for _, id := range slices.Concat(p.write.After, s.movesBefore(p)) {
-		s.mu.Lock()
-		i := slices.IndexFunc(s.pending, func(q *pending) bool { return q.write.ID == id })
-		var done chan struct{}
-		if i >= 0 {
-			done = s.pending[i].done
-		}
-		s.mu.Unlock()
-		if done == nil {
-			continue
-		}
-		select {
-		case <-done:
-		case <-life.Done():
-			return false
-		}
-	}
-	return true
-}
-
 // offer sends a write once: chunks first, then the write.
 //
 // A power cut may bring a write back that an earlier run saw settled, and of which
@@ -351,7 +189,7 @@ func (s *Space) offer(ctx context.Context, w catalog.Write) (entry.Result, error
 		return entry.Result{Write: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.spread(ctx, w.Op.Content)
-	if errors.Is(err, chunk.ErrMissing) && !s.accepts(w.ID.Inc) {
+	if errors.Is(err, chunk.ErrMissing) && !s.out.Accepts(w.ID.Inc) {
 		holders, err = nil, nil
 	}
 	if err != nil {
@@ -371,37 +209,32 @@ func (s *Space) offer(ctx context.Context, w catalog.Write) (entry.Result, error
 //
 // Invariant: before anybody is answered, the write is in the state here, or in the
 // log here, or in the journal: a crash does not hide it from readers at this box.
-func (s *Space) settled(life context.Context, p *pending, res entry.Result) {
+func (s *Space) settled(life context.Context, p *outbox.Write, res entry.Result) {
 	rep := s.here()
-	lags := rep != nil && (rep.Applied() < res.Write.Index || res.Write.Index > 0 && s.lacks(p.write.ID))
+	lags := rep != nil && (rep.Applied() < res.Write.Index || res.Write.Index > 0 && s.lacks(p.ID))
 	era := s.eraNow()
 	if lags {
-		if err := s.keep(p); err != nil {
+		if err := p.Keep(); err != nil {
 			s.n.log.Warn("journal", "shard", s.id, "err", err)
 		}
 	}
-	s.mu.Lock()
-	s.seeing = nil
-	if rep == nil {
+	if rep == nil { // first: a reader that misses the write in the outbox finds it here
+		s.mu.Lock()
 		s.seen = max(s.seen, res.Write.Index)
-		s.recent = append(s.recent[max(0, len(s.recent)-maxRecent+1):], p.write)
+		s.recent = append(s.recent[max(0, len(s.recent)-maxRecent+1):], p.Write)
+		s.mu.Unlock()
 	}
-	if p.lagging = lags; !lags {
-		s.drop(p)
-	}
-	p.res = res
-	close(p.done)
-	s.mu.Unlock()
+	p.Settle(res, lags)
 	s.changed()
 	switch {
 	case !lags || !s.caughtUp(life, res.Write.Index):
-	case s.eraNow() != era || s.lacks(p.write.ID): // who decided it may be lost, before anybody here had it
+	case s.eraNow() != era || s.lacks(p.ID): // who decided it may be lost, before anybody here had it
 		pause(life, retryMin)
-		s.offerAgain(p)
+		if again := p.Again(); again != nil { // by its ID it counts once wherever it is known
+			s.dispatch(again)
+		}
 	default:
-		s.mu.Lock()
-		s.drop(p)
-		s.mu.Unlock()
+		p.Drop()
 	}
 }
 
@@ -414,20 +247,6 @@ func (s *Space) lacks(id catalog.WriteID) (lacks bool) {
 		})
 	}
 	return lacks
-}
-
-// offerAgain has a write decided that was decided once: by its ID it counts once wherever it is known.
-func (s *Space) offerAgain(p *pending) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := slices.Index(s.pending, p)
-	if i < 0 {
-		return
-	}
-	again := newPending(p.write, p.journaled)
-	again.promised = !p.status.Refused()
-	s.pending[i], s.seeing = again, nil
-	s.n.spawn(func(life context.Context) { s.send(life, again) })
 }
 
 // caughtUp waits until the state here has an index, in this replica or one that
@@ -456,27 +275,6 @@ func (s *Space) caughtUp(life context.Context, index uint64) bool {
 		}
 	}
 	return false
-}
-
-// drop forgets a write that the state here has, or that no state here will ever
-// have. It is called with s.mu held.
-func (s *Space) drop(p *pending) {
-	s.pending = slices.DeleteFunc(s.pending, func(q *pending) bool { return q == p })
-	s.seeing, p.dropped = nil, true
-	if p.journaled {
-		s.resolve(p)
-	}
-}
-
-// resolve has the journal forget a write. It is called with s.mu held.
-func (s *Space) resolve(p *pending) {
-	if s.journal == nil {
-		return // the box ends; offered again at the next start
-	}
-	if err := s.journal.Resolve(p.write.ID); err != nil {
-		// It stays and is offered again at the next start: its ID makes that harmless.
-		s.n.log.Warn("journal", "shard", s.id, "err", err)
-	}
 }
 
 // spread makes a majority of the voters hold all chunks of a content, and returns
@@ -588,11 +386,4 @@ func (s *Space) eraNow() uint64 {
 		return rep.Members().Era
 	}
 	return s.n.placedEra(s.id)
-}
-
-// accepts reports whether writes that are accepted now have this incarnation.
-func (s *Space) accepts(inc uint64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.inc == inc
 }
