@@ -14,6 +14,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
@@ -363,6 +364,9 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 			n.giveUp(g)
 			g = nil
 		}
+	}
+	if mine != nil && mine.ID == p.Begins && mine.ID > n.folder.Used(shard) && disk.Exists(n.folder.Replica(shard, mine.ID).BranchPath()) {
+		return // a merge broke off, and these are the records of the side that goes: an empty replica would outlive them
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := n.create(shard, mine.ID, member.First(first, mine.ID))
