@@ -57,9 +57,9 @@ func (b *beats) send() {
 			p.sent = 0
 		}
 		if b.alive(box) {
-			beat.Tally = b.n.tallies.tell(box)
+			beat.Tally = b.n.tallies.Tell(box)
 		}
-		b.n.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.size())
+		b.n.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.Size())
 	}
 	b.noticeSilence()
 }
@@ -126,7 +126,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	case beat.Digest != b.n.digest(from, b.n.cfg.Box):
 		b.n.wakeLedBy(from)
 	}
-	if b.n.tallies.hear(from, beat) {
+	if b.n.tallies.Hear(from, beat.Boot, beat.Echo != 0, beat.Tally) {
 		b.n.heedCounts(from)
 	}
 	b.n.heardBeat(from, p)

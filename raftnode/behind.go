@@ -15,8 +15,8 @@ import (
 
 // missed returns the count that the log here has yet to reach; false when there is none.
 func (r *replica) missed() (entry.Position, bool) {
-	f, ok := r.n.tallies.forgotten(r.Shard, r.ID)
-	return f.Had, ok && !f.unawaited && !r.LogEnd().Reaches(f.Had)
+	f, ok := r.n.tallies.Forgotten(r.Shard, r.ID)
+	return f.Had, ok && !f.Unawaited && !r.LogEnd().Reaches(f.Had)
 }
 
 func (r *replica) behind() bool {
@@ -31,7 +31,7 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 	default:
 		return true
 	}
-	if g.n.tallies.awaits(from) {
+	if g.n.tallies.Awaits(from) {
 		g.ballots[from] = m
 		return false
 	}
@@ -43,7 +43,7 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 
 // leadsUnasked reports whether the group, which needed no vote, has yet to hear from a box whether its card is old.
 func (g *group) leadsUnasked(to ident.BoxID) bool {
-	return g.mem.Alone(g.id) && g.n.tallies.awaits(to)
+	return g.mem.Alone(g.id) && g.n.tallies.Awaits(to)
 }
 
 // heedCounts is told that a box has said what it remembers of this one, or will not; on the loop.
@@ -60,7 +60,7 @@ func (n *Node) heedCounts(from ident.BoxID) {
 // heedCount has the only voter give way to a box that remembers more of it. It has gone on
 // at once, and may be the only one by its old card alone.
 func (g *group) heedCount(from ident.BoxID) {
-	if f, ok := g.n.tallies.forgotten(g.shard, g.id); ok && f.By == from && g.mem.Alone(g.id) {
+	if f, ok := g.n.tallies.Forgotten(g.shard, g.id); ok && f.By == from && g.mem.Alone(g.id) {
 		g.part(from, f.Had.Term, f.Had.Index)
 	}
 }
@@ -71,7 +71,7 @@ func (g *group) hearOtherNumber(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.rep.leadless() < 2*apartAfter && !g.mem.Alone(g.id) {
 		return
 	}
-	if _, was := g.n.tallies.forgotten(g.shard, id); was {
+	if _, was := g.n.tallies.Forgotten(g.shard, id); was {
 		g.n.logGone(g)
 	}
 }
@@ -86,7 +86,7 @@ func (n *Node) watchBehind(ctx context.Context) {
 			}
 			if mayLead, kept := n.whoReaches(ctx, rep, had); !mayLead {
 				n.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", had.Index, "lost", !kept)
-				n.tallies.giveUp(rep.Shard, rep.ID, !kept)
+				n.tallies.GiveUp(rep.Shard, rep.ID, !kept)
 			}
 		}
 	}

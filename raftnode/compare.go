@@ -45,7 +45,7 @@ func (g *group) mayHave(m *pb.Message) bool {
 	if !g.leads() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.tail {
 		return true
 	}
-	if g.n.tallies.running() { // a box of level 1 would say so to every leader
+	if g.n.tallies.On() { // a box of level 1 would say so to every leader
 		g.n.leapTerm(g.rep, vouchCall{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
@@ -175,13 +175,13 @@ func (g *group) hearSum(id ident.ReplicaID, told stateSum) {
 // compared reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
 func (g *group) compared(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
-	return id == g.id || g.like[id].same || !g.n.tallies.running()
+	return id == g.id || g.like[id].same || !g.n.tallies.On()
 }
 
 // toCompare reports whether the state here has changed since that of a replica was found to be the same.
 func (g *group) toCompare(id ident.ReplicaID) bool {
 	l := g.like[id]
-	return g.n.tallies.running() && (!l.same || l.told.Index != g.rep.Applied())
+	return g.n.tallies.On() && (!l.same || l.told.Index != g.rep.Applied())
 }
 
 // verdict returns the sum that a replica should have told, zero when it did. Where most voters

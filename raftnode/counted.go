@@ -60,7 +60,7 @@ func (g *group) place(named bool) {
 		move(&g.standing, placed)
 	case !named && g.standing == placed:
 		move(&g.standing, unplaced)
-		g.unled = g.n.tallies.running() && (g.lead == 0 || g.leaderless() || g.mem.Alone(g.id))
+		g.unled = g.n.tallies.On() && (g.lead == 0 || g.leaderless() || g.mem.Alone(g.id))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
+	"redhen/raftnode/tally"
 )
 
 func TestFramesComeBackAndAreBounded(t *testing.T) {
@@ -51,7 +52,7 @@ func TestFramesComeBackAndAreBounded(t *testing.T) {
 func FuzzDecodeFrame(f *testing.F) {
 	f.Add(encodeFrame(&frame{Beat: &beat{Boot: 1}}))
 	f.Add(encodeFrame(&frame{Raft: []raftMessage{{1, []byte{8, 1}}}, Gone: []tellGone{{1, 1}}}))
-	f.Add(encodeFrame(&frame{Beat: &beat{Tally: &tally{Seq: 1, All: true, Rows: []tallyRow{{Bytes: 1}}, Yours: []count{{Shard: 2}}}}}))
+	f.Add(encodeFrame(&frame{Beat: &beat{Tally: &tally.News{Seq: 1, All: true, Rows: []tally.Row{{Bytes: 1}}, Yours: []tally.Count{{Shard: 2}}}}}))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := decodeFrame(b)
@@ -62,7 +63,7 @@ func FuzzDecodeFrame(f *testing.F) {
 			t.Fatal("over the limit")
 		}
 		if fr.Beat != nil {
-			newTallies(0).hear("box", *fr.Beat) // must not panic
+			tally.New(0).Hear("box", fr.Beat.Boot, true, fr.Beat.Tally) // must not panic
 		}
 		for _, m := range fr.Raft {
 			_, _ = decodeRaft(m.Message) // must not panic

@@ -8,15 +8,13 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/tally"
 )
 
 // Limits of one frame between two boxes.
 const (
 	maxFrame         = 1 << 20 // bytes
 	maxFrameMessages = 4096
-	maxTallyRows     = 2 * directory.MaxSpaces // with those that were given up
 )
 
 // frame is what one box sends another in one go: the raft messages of all their
@@ -112,39 +110,7 @@ type beat struct {
 	Lay    int64  `cbor:"5,keyasint,omitempty"` // nanoseconds between its arrival and this beat
 
 	// Only in a circle of level 2: a box of level 1 refuses the whole frame.
-	Tally *tally `cbor:"6,keyasint,omitempty"`
-}
-
-// tally is what is new about the sender's replicas; see tallies.
-type tally struct {
-	For   uint64     `cbor:"1,keyasint"`           // the receiver's Boot
-	Got   uint64     `cbor:"2,keyasint,omitempty"` // the receiver's last Seq
-	Seq   uint64     `cbor:"3,keyasint,omitempty"` // grows with every change; 0: there are no news
-	All   bool       `cbor:"4,keyasint,omitempty"` // Rows are all that the sender has
-	Rows  []tallyRow `cbor:"5,keyasint,omitempty"`
-	Yours []count    `cbor:"6,keyasint,omitempty"` // with All: what the receiver told before its start
-}
-
-// tallyRow is one replica.
-type tallyRow struct {
-	Count count `cbor:"1,keyasint"`
-	Bytes int64 `cbor:"2,keyasint,omitempty"` // of its space, rounded
-}
-
-// count says that a replica has a committed entry on its disk.
-type count struct {
-	Shard   ident.ShardID   `cbor:"1,keyasint"`
-	Replica ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0: the box has given the shard up
-	At      entry.Position  `cbor:"3,keyasint"`
-	Boot    uint64          `cbor:"4,keyasint,omitempty"` // in which it was told first; stored, not sent
-}
-
-// size is about how many bytes it takes, 0 for nil.
-func (t *tally) size() int {
-	if t == nil {
-		return 0
-	}
-	return 48 * (1 + len(t.Rows) + len(t.Yours))
+	Tally *tally.News `cbor:"6,keyasint,omitempty"`
 }
 
 func (f frame) empty() bool {

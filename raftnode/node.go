@@ -30,6 +30,7 @@ import (
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/outbox"
 	"redhen/raftnode/raftlog"
+	"redhen/raftnode/tally"
 	"redhen/raftnode/transport"
 	"redhen/raftnode/vfs"
 )
@@ -104,8 +105,8 @@ type Node struct {
 	folder   *disk.Folder
 	journals outbox.Config
 	mail     *mail
-	tallies  *tallies
 	walls    walls
+	tallies  *tally.Book
 	opened   time.Time
 	boot     uint64 // drawn at every start: of beats, and the incarnation of write IDs
 
@@ -205,7 +206,7 @@ func newNode(cfg Config) (*Node, error) {
 	for _, b := range cfg.Known {
 		n.known[b] = true
 	}
-	n.beats, n.tallies = newBeats(n), newTallies(n.boot)
+	n.beats, n.tallies = newBeats(n), tally.New(n.boot)
 	var err error
 	n.exchange, err = exchange.New(exchange.Config{Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now})
 	return n, err

@@ -12,11 +12,10 @@ const (
 
 // Beats and what hangs on them.
 const (
-	beatEvery    = time.Second
-	beatMissing  = 4 * time.Second // no beat for so long: the box is away
-	apartAfter   = 4 * time.Second // no quorum for so long: the shard is apart
-	countsWithin = 3               // beats; a box that has told no counts by then has not heard of level 2
-	countsEvery  = time.Minute     // what other boxes told of their logs is written so often, if it changed
+	beatEvery   = time.Second
+	beatMissing = 4 * time.Second // no beat for so long: the box is away
+	apartAfter  = 4 * time.Second // no quorum for so long: the shard is apart
+	countsEvery = time.Minute     // what other boxes told of their logs is written so often, if it changed
 )
 
 // Housekeeping.
