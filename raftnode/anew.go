@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -52,10 +51,7 @@ func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 			return
 		}
 		n.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(debtRetry):
-		}
+		pause(ctx, debtRetry)
 	}
 }
 
@@ -171,9 +167,9 @@ func (n *Node) askPlacement(ctx context.Context, shard ident.ShardID) (directory
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
 	best, found := directory.Placement{}, false
-	for _, box := range n.others() {
+	for _, box := range n.peers.Others() {
 		var r stateReply
-		if n.call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r) == nil && r.Have &&
+		if n.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r) == nil && r.Have &&
 			(!found || r.Placement.Version > best.Version) {
 			best, found = r.Placement, true
 		}

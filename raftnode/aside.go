@@ -9,7 +9,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 )
@@ -33,10 +32,8 @@ func (n *Node) leaveEra(g *group) {
 	n.spawn(func(context.Context) {
 		life := g.rep.life // another replica in its place does as it must
 		for n.fetchEra(life, g.rep) != nil {
-			select {
-			case <-life.Done():
+			if !pause(life, debtRetry) {
 				return
-			case <-time.After(debtRetry):
 			}
 		}
 		n.mail.put(func() { n.finishEra(g.rep) })
@@ -57,13 +54,9 @@ func (n *Node) leaveLost(ctx context.Context, rep *replica) error {
 }
 
 // placedEra is the era of a shard as far as the circle's records here tell.
-func (n *Node) placedEra(shard ident.ShardID) (era uint64) {
-	_ = n.Directory(func(v directory.View) error { // without a circle there is one
-		p, _ := v.Placement(shard)
-		era = p.Era
-		return nil
-	})
-	return era
+func (n *Node) placedEra(shard ident.ShardID) uint64 {
+	p, _ := n.placement(shard)
+	return p.Era
 }
 
 // fetchEra brings a copy of a state that is in a later era than the replica here.

@@ -49,7 +49,7 @@ func (b *beats) contact(box ident.BoxID) time.Time {
 
 // send beats to every box of the circle, and notices who fell silent.
 func (b *beats) send() {
-	for _, box := range b.n.others() {
+	for _, box := range b.n.peers.Others() {
 		p := b.peer(box)
 		beat := &beat{Boot: b.n.boot, Digest: b.n.digest(b.n.cfg.Box, box), Sent: b.n.now().UnixNano()}
 		if p.sent != 0 {
@@ -71,7 +71,7 @@ func (b *beats) noticeSilence() {
 		if p := b.peers[box]; !p.last.IsZero() && !b.alive(box) {
 			p.last = time.Time{}
 			b.n.log.Info("box fell silent", "box", box.Short())
-			b.n.lostSight(box)
+			b.n.peers.FellSilent(box)
 			b.n.wakeShared(box, true)
 		}
 	}
@@ -112,7 +112,6 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 		b.n.log.Info("box is there", "box", from.Short())
 	}
 	p.last, p.heard, p.boot, p.sent, p.arrived = now, now, beat.Boot, beat.Sent, now
-	b.n.walls.hear(from, time.Unix(0, beat.Sent), now)
 	if beat.Echo != 0 {
 		if rtt := time.Duration(now.UnixNano() - beat.Echo - beat.Lay); rtt >= 0 && rtt < time.Minute {
 			p.rtt = rtt
@@ -129,7 +128,10 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	if b.n.tallies.Hear(from, beat.Boot, beat.Echo != 0, beat.Tally) {
 		b.n.heedCounts(from)
 	}
-	b.n.heardBeat(from, p)
+	b.n.peers.Hear(from, time.Unix(0, beat.Sent), p.rtt)
+	if meter, ok := b.n.cfg.Net.(rttMeter); ok && p.rtt > 0 {
+		meter.SetRTT(from, p.rtt)
+	}
 }
 
 // digest sums up the sleeping shards that leader leads and other shares, with
@@ -172,4 +174,9 @@ func (n *Node) wakeLedBy(box ident.BoxID) {
 			n.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
 		}
 	}
+}
+
+// rttMeter is a network that paces bulk by the round trips of beats.
+type rttMeter interface {
+	SetRTT(box ident.BoxID, rtt time.Duration)
 }

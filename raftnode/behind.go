@@ -78,7 +78,7 @@ func (g *group) hearOtherNumber(id ident.ReplicaID) {
 
 // watchBehind ends the wait for a count that no box of the circle reaches any more.
 func (n *Node) watchBehind(ctx context.Context) {
-	for pause(ctx, debtRetry); ctx.Err() == nil; pause(ctx, debtRetry) {
+	for pause(ctx, debtRetry) {
 		for _, rep := range n.held() {
 			had, behind := rep.missed()
 			if !behind {
@@ -96,7 +96,7 @@ func (n *Node) watchBehind(ctx context.Context) {
 // to be healed has as much, and may be waiting for a leader itself.
 func (n *Node) whoReaches(ctx context.Context, rep *replica, had entry.Position) (mayLead, kept bool) {
 	holders, m := n.keepersOf(rep.Shard), rep.Members()
-	for _, box := range n.others() {
+	for _, box := range n.peers.Others() {
 		if m.ReplicaOf(box) == 0 && !slices.Contains(holders, box) {
 			continue
 		}

@@ -173,13 +173,9 @@ func (n *Node) compare(b *branch, theirs *kv.Store) (done bool, err error) {
 }
 
 // placedHere reports whether this box is to hold a shard.
-func (n *Node) placedHere(shard ident.ShardID) (here bool) {
-	_ = n.Directory(func(v directory.View) error { // without a circle there is none
-		p, _ := v.Placement(shard)
-		here = numberOf(p, n.cfg.Box) != 0
-		return nil
-	})
-	return here
+func (n *Node) placedHere(shard ident.ShardID) bool {
+	p, _ := n.placement(shard)
+	return numberOf(p, n.cfg.Box) != 0
 }
 
 // keepBranch keeps writes of a branch and offers them.
@@ -225,7 +221,7 @@ func (n *Node) bringRecord(ctx context.Context, c directory.Command) error {
 		if err != nil {
 			first = []placement.Replica{{ID: 1, Box: n.cfg.Box, Role: placement.Voter}}
 		}
-		if n.replica(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.First, func(r placement.Replica) bool { return !n.active(r.Box) }) {
+		if n.replica(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.First, func(r placement.Replica) bool { return !n.peers.Active(r.Box) }) {
 			first = s.Space.First // its replicas go on under their numbers
 		}
 		s.Replicas = first

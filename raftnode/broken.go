@@ -19,7 +19,7 @@ import (
 // Broken returns the paths of the files whose newest version is known to lack bytes, by space. Where the
 // circle has another box, those stay that it told of before that one came. The caller must not change them.
 func (n *Node) Broken() map[ident.ShardID][]string {
-	alone, all := n.noFriends(), map[ident.ShardID][]string{}
+	alone, all := n.peers.None(), map[ident.ShardID][]string{}
 	for shard, rep := range n.held() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
@@ -91,7 +91,7 @@ func (s *Space) noteBroken() {
 // beyondMending counts the chunks that a state here names, and that are not here. Where others may still
 // bring them, only those count that were asked for in vain.
 func (n *Node) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) int {
-	alone, missing := n.noFriends(), map[chunk.Hash]bool{}
+	alone, missing := n.peers.None(), map[chunk.Hash]bool{}
 	note := func(h chunk.Hash) {
 		if (alone || inVain[h]) && !n.cfg.Chunks.Has(h) {
 			missing[h] = true

@@ -46,10 +46,6 @@ func (n *Node) openCare() {
 		Logger: n.log, Grace: n.cfg.GarbageAfter, Every: n.cfg.SweepEvery,
 		Full: func() bool { return errors.Is(n.cfg.Chunks.Spare(0), chunk.ErrFull) },
 	})
-	n.cfg.Net.Handle(serviceRelied, n.whenRunning(n.serveRelied))
-	n.cfg.Net.Handle(serviceFree, n.whenRunning(n.serveFree))
-	n.cfg.Net.Handle(serviceRoom, n.whenRunning(n.serveRoom))
-	n.cfg.Net.Handle(serviceWeigh, n.whenRunning(n.serveWeigh))
 }
 
 // takeCare starts what runs beside people's work; each part ends with the Node.
@@ -92,9 +88,7 @@ func (n *Node) readNewest(ctx context.Context) error {
 		if _, err := n.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // others mend it
 		}
-		select {
-		case <-time.After(newestPause):
-		case <-ctx.Done():
+		if !pause(ctx, newestPause) {
 			return nil
 		}
 	}

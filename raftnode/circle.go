@@ -94,11 +94,7 @@ func (n *Node) Found(ctx context.Context, found directory.Found) error {
 // Join makes this box a replica of the circle shard under the ID that its
 // admission gave it. The state comes from the others.
 func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	n.mu.Lock()
-	for _, b := range boxes {
-		n.known[b] = true
-	}
-	n.mu.Unlock()
+	n.peers.Add(boxes)
 	n.mail.put(func() { n.dropUnborn(ident.CircleShard, id) })
 	return n.begin(ctx, ident.CircleShard, id, nil)
 }
@@ -114,14 +110,7 @@ func (n *Node) dropUnborn(shard ident.ShardID, id ident.ReplicaID) {
 // begin creates a replica here; with a first membership when it is one of those
 // that begin the shard.
 func (n *Node) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *member.Set) error {
-	done := make(chan error, 1)
-	n.mail.put(func() { done <- n.create(shard, id, first) })
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await(ctx, n.mail, func(done func(error)) { done(n.create(shard, id, first)) })
 }
 
 // create makes and starts a replica; on the loop.
@@ -241,20 +230,6 @@ func (n *Node) replica(shard ident.ShardID) *replica {
 	return n.replicas[shard]
 }
 
-// others returns the other active boxes, sorted.
-func (n *Node) others() []ident.BoxID {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	list := slices.Sorted(maps.Keys(n.known))
-	return slices.DeleteFunc(list, func(b ident.BoxID) bool { return b == n.cfg.Box })
-}
-
-func (n *Node) houseOf(box ident.BoxID) ident.HouseID {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.houses[box]
-}
-
 // circleNews has the circle shard followed soon, once for any number of entries.
 func (n *Node) circleNews() {
 	if n.following.Swap(true) {
@@ -272,7 +247,7 @@ func (n *Node) followCircle() {
 	placements := map[ident.ShardID]directory.Placement{}
 	first := map[ident.ShardID][]placement.Replica{}
 	err := n.Directory(func(v directory.View) error {
-		n.followRoster(v.Roster())
+		n.peers.Follow(v.Roster())
 		n.outside = outsideOf(v)
 		for shard, p := range v.Placements() {
 			placements[shard] = p
@@ -303,31 +278,9 @@ func (n *Node) followCircle() {
 	n.mu.Unlock()
 }
 
-func (n *Node) followRoster(r *roster.State) {
-	if r == nil {
-		return
-	}
-	known, houses := map[ident.BoxID]bool{}, map[ident.BoxID]ident.HouseID{}
-	for _, b := range r.Boxes() {
-		houses[b.ID] = b.House
-		if r.Active(b.ID) {
-			known[b.ID] = true
-		}
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.met = slices.DeleteFunc(n.met, func(b roster.Box) bool { return houses[b.ID] != "" })
-	for _, b := range n.met {
-		known[b.ID] = true
-	}
-	n.known, n.houses = known, houses
-}
-
 // Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them.
 func (n *Node) Meet(ahead *roster.State) {
-	n.mu.Lock()
-	n.met = ahead.Members()
-	n.mu.Unlock()
+	n.peers.Meet(ahead)
 	n.circleNews()
 }
 
@@ -428,10 +381,8 @@ func (n *Node) First(space ident.ShardID, owner ident.AccountID, copies int) ([]
 // leaveOutSilent keeps a new space from beginning at a box that is away, while
 // another one is there. The plan brings it there later.
 func (n *Node) leaveOutSilent(boxes []placement.Box) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	for i := range boxes {
-		if boxes[i].ID != n.cfg.Box && n.now().Sub(n.heard[boxes[i].ID]) > beatMissing {
+		if !n.peers.There(boxes[i].ID) {
 			boxes[i].Active = false
 		}
 	}
@@ -488,8 +439,6 @@ func (n *Node) keepPlanning(ctx context.Context) {
 	}
 }
 
-func (n *Node) noFriends() bool { return len(n.others()) == 0 }
-
 // holdsAlone reports whether it is known that no other box of the circle holds a space, by its placement or by a membership.
 func (n *Node) holdsAlone(shard ident.ShardID, m member.Set) (alone bool) {
 	if rep := n.replica(ident.CircleShard); rep == nil || rep.standIn != nil {
@@ -507,8 +456,17 @@ func (n *Node) holdsAlone(shard ident.ShardID, m member.Set) (alone bool) {
 // knownCircle is a disk.Circle.
 type knownCircle struct{ *Node }
 
-func (c knownCircle) Others() []ident.BoxID { return c.others() }
+func (c knownCircle) Others() []ident.BoxID { return c.peers.Others() }
 
 func (c knownCircle) HoldsAlone(shard ident.ShardID, m member.Set) bool {
 	return c.holdsAlone(shard, m)
+}
+
+// placement returns where the replicas of a shard should be; false without a circle, too.
+func (n *Node) placement(shard ident.ShardID) (p directory.Placement, ok bool) {
+	_ = n.Directory(func(v directory.View) error {
+		p, ok = v.Placement(shard)
+		return nil
+	})
+	return p, ok
 }

@@ -94,11 +94,3 @@ func (n *Node) keepClearing(ctx context.Context) error {
 		pause(ctx, time.Since(began))
 	}
 }
-
-// pause waits for a time, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}

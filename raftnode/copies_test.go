@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +13,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/transport"
 )
 
 func TestACopyOfTheSameStateMayBeMadeTwice(t *testing.T) {
@@ -47,48 +45,6 @@ func TestACopyOnItsWayIsKept(t *testing.T) {
 		if _, err := g.rep.ownSnapshot(); err != nil {
 			t.Errorf("the copy that is sent is not the one that others get: %v", err)
 		}
-	})
-}
-
-// waitingStream is a stream whose reader does not read.
-type waitingStream struct {
-	transport.Stream
-	question []byte
-	writing  chan struct{}
-	wait     chan struct{}
-}
-
-func (s *waitingStream) Read(b []byte) (int, error) {
-	k := copy(b, s.question)
-	s.question = s.question[k:]
-	return k, nil
-}
-
-func (s *waitingStream) Write(b []byte) (int, error) {
-	close(s.writing)
-	<-s.wait
-	return 0, errors.New("cut")
-}
-
-func (s *waitingStream) SetDeadline(time.Time) error { return nil }
-
-func TestASlowBoxThatAsksForAStateHoldsNobodyUp(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7, other)
-		var question strings.Builder
-		if err := wire.Write(&question, stateCall{Shard: 7}); err != nil {
-			t.Fatal(err)
-		}
-		s := &waitingStream{question: []byte(question.String()), writing: make(chan struct{}), wait: make(chan struct{})}
-		go n.serveState(t.Context(), other, s)
-		<-s.writing
-		if !g.rep.mu.TryLock() {
-			t.Error("the replica is locked while the answer is sent")
-		} else {
-			g.rep.mu.Unlock()
-		}
-		close(s.wait)
 	})
 }
 

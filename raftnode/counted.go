@@ -70,7 +70,7 @@ func (n *Node) leaveUnled(g *group) {
 	rep := g.rep
 	n.spawn(func(context.Context) {
 		for n.fetchCopy(rep.life, rep.Shard, n.holders(rep.Shard), 0) != nil {
-			if pause(rep.life, debtRetry); rep.life.Err() != nil {
+			if !pause(rep.life, debtRetry) {
 				return
 			}
 		}

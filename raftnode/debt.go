@@ -100,11 +100,11 @@ func (d *debt) wholeTo(applied uint64) uint64 {
 
 // run pays until ctx ends. What cannot be had now is tried again later.
 func (d *debt) run(ctx context.Context) {
-	pause := time.Duration(0)
+	wait := time.Duration(0)
 	for {
 		var again <-chan time.Time
-		if pause > 0 {
-			again = time.After(pause)
+		if wait > 0 {
+			again = time.After(wait)
 		}
 		select {
 		case <-ctx.Done():
@@ -112,10 +112,10 @@ func (d *debt) run(ctx context.Context) {
 		case <-d.wake:
 		case <-again:
 		}
-		pause = 0
+		wait = 0
 		d.forgive()
 		if !d.look() || !d.pay(ctx) {
-			pause = debtRetry
+			wait = debtRetry
 		}
 	}
 }

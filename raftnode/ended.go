@@ -90,17 +90,11 @@ func (n *Node) dropRemoved(ctx context.Context, dropped map[ident.ShardID]bool) 
 }
 
 func (n *Node) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
-	held := make(chan bool, 1)
-	n.mail.put(func() { held <- n.dropReplica(shard) })
-	select {
-	case <-ctx.Done():
+	held, err := ask(ctx, n.mail, func() (bool, error) { return n.dropReplica(shard), nil })
+	if err != nil || held || len(n.Space(shard).out.IDs()) > 0 { // each write ends at its next offer
 		return false
-	case was := <-held:
-		if was || len(n.Space(shard).out.IDs()) > 0 { // each write ends at its next offer
-			return false
-		}
 	}
-	err := errors.Join(n.Space(shard).dropJournal(), n.dropFiles(shard))
+	err = errors.Join(n.Space(shard).dropJournal(), n.dropFiles(shard))
 	n.trouble(shard, err)
 	return err == nil
 }

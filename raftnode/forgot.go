@@ -44,7 +44,7 @@ func (n *Node) openCounts() {
 }
 
 func (n *Node) saveCounts() {
-	if err := n.tallies.Save(n.folder.Path(statedir.Counts), n.others()); err != nil {
+	if err := n.tallies.Save(n.folder.Path(statedir.Counts), n.peers.Others()); err != nil {
 		n.log.Warn("save counts", "err", err) // tried again when one changes
 	}
 }

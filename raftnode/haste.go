@@ -31,9 +31,5 @@ func (s *Space) hopeless(ctx context.Context) bool {
 }
 
 func (s *Space) heardSources() []ident.BoxID {
-	from := s.n.sources(s.id, nil)
-	s.n.mu.Lock()
-	defer s.n.mu.Unlock()
-	now := s.n.now()
-	return slices.DeleteFunc(from, func(b ident.BoxID) bool { return now.Sub(s.n.heard[b]) >= apartAfter })
+	return slices.DeleteFunc(s.n.sources(s.id, nil), func(b ident.BoxID) bool { return !s.n.peers.There(b) })
 }

@@ -16,7 +16,6 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/raftlog"
-	"redhen/raftnode/transport"
 )
 
 // Why a replica does not take part, while it is being healed.
@@ -56,55 +55,26 @@ type stateReply struct {
 	Left      []snapshotRef       `cbor:"6,keyasint,omitempty"`
 }
 
-func (n *Node) serveState(ctx context.Context, from ident.BoxID, s transport.Stream) {
-	var q stateCall
-	if err := readCall(s, &q); err != nil {
-		n.log.Warn("call refused", "service", serviceState, "box", from.Short(), "err", err)
-		return
-	}
-	if q.Placement {
-		var r stateReply
-		_ = n.Directory(func(v directory.View) error { // without a circle there is none
-			if rep := n.replica(ident.CircleShard); rep != nil && rep.standIn == nil {
-				r.Placement, r.Have = v.Placement(q.Shard)
-			}
-			return nil
-		})
-		n.reply(s, r)
-		return
-	}
-	rep := n.replica(q.Shard)
-	if q.Left && rep != nil && n.mayHold(rep, from) {
-		n.reply(s, rep.offerLeft())
-		return
-	}
-	if q.Log {
-		switch {
-		case rep == nil:
-			n.reply(s, stateReply{})
-		case rep.in() == logless:
-			n.reply(s, stateReply{End: rep.StateEnd()})
-		default:
-			n.reply(s, stateReply{Have: rep.failure() == nil && !rep.behind(), End: rep.LogEnd()})
+func (n *Node) serveState(ctx context.Context, from ident.BoxID, q stateCall) (r stateReply, _ error) {
+	switch rep := n.replica(q.Shard); {
+	case q.Placement:
+		if records := n.replica(ident.CircleShard); records != nil && records.standIn == nil {
+			r.Placement, r.Have = n.placement(q.Shard)
 		}
-		return
-	}
-	if rep == nil || rep.failure() != nil || rep.Applied() < max(q.AtLeast, 1) {
-		n.reply(s, stateReply{})
-		return
-	}
-	if !n.mayHold(rep, from) {
+	case rep == nil:
+	case q.Left && n.mayHold(rep, from):
+		r = rep.offerLeft()
+	case q.Log && rep.in() == logless:
+		r.End = rep.StateEnd()
+	case q.Log:
+		r.Have, r.End = rep.failure() == nil && !rep.behind(), rep.LogEnd()
+	case rep.failure() != nil || rep.Applied() < max(q.AtLeast, 1):
+	case !n.mayHold(rep, from):
 		n.log.Warn("call refused", "service", serviceState, "box", from.Short(), "shard", q.Shard, "err", "holds no replica")
-		n.reply(s, stateReply{})
-		return
+	default:
+		return ask(ctx, rep.work, func() (stateReply, error) { return rep.offerState(q.AtLeast), nil })
 	}
-	done := make(chan stateReply, 1)
-	rep.work.put(func() { done <- rep.offerState(q.AtLeast) })
-	select {
-	case r := <-done: // nobody waits for the network while rep.mu is held: the loop takes it
-		n.reply(s, r)
-	case <-ctx.Done():
-	}
+	return r, nil
 }
 
 // mayHold reports whether a box may fetch a shard's state: to hold it, or to compare it
@@ -227,10 +197,7 @@ func (n *Node) rebuild(ctx context.Context, rep *replica) {
 			pool = time.Now().Add(rep.poolAfter())
 		}
 		n.log.Info("state not to be had now", "shard", rep.Shard, "err", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(debtRetry):
-		}
+		pause(ctx, debtRetry)
 	}
 }
 
@@ -252,7 +219,7 @@ func (n *Node) fetchState(ctx context.Context, rep *replica, path string) (uint6
 		return 0, err
 	}
 	last := errors.New("no other house holds it")
-	for _, box := range n.sortedByRTT(n.keepersOf(rep.Shard)) {
+	for _, box := range n.peers.Nearest(n.keepersOf(rep.Shard)) {
 		index, err := n.fetchStateOf(ctx, box, stateCall{Shard: rep.Shard, AtLeast: first - 1}, path)
 		if err == nil {
 			return index, nil
@@ -266,7 +233,7 @@ func (n *Node) fetchState(ctx context.Context, rep *replica, path string) (uint6
 // which may be the one that is damaged here.
 func (n *Node) keepersOf(shard ident.ShardID) []ident.BoxID {
 	if shard == ident.CircleShard {
-		return n.others()
+		return n.peers.Others()
 	}
 	return n.holders(shard)
 }

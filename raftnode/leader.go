@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
 )
 
 // leaderOf returns the box that leads a shard as far as this box knows: from its
@@ -91,15 +90,12 @@ func (n *Node) forgetLeader(shard ident.ShardID) { n.rememberLeader(shard, "") }
 // among them, sorted.
 func (n *Node) holders(shard ident.ShardID) []ident.BoxID {
 	var boxes []ident.BoxID
-	_ = n.Directory(func(v directory.View) error { // without a circle there are none
-		p, _ := v.Placement(shard)
-		for _, r := range p.Replicas {
-			if r.Box != n.cfg.Box {
-				boxes = append(boxes, r.Box)
-			}
+	p, _ := n.placement(shard)
+	for _, r := range p.Replicas {
+		if r.Box != n.cfg.Box {
+			boxes = append(boxes, r.Box)
 		}
-		return nil
-	})
+	}
 	slices.Sort(boxes)
 	return boxes
 }

@@ -23,6 +23,7 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/member"
+	"redhen/raftnode/outbox"
 	"redhen/raftnode/vfs"
 )
 
@@ -240,9 +241,12 @@ func TestTheLoopDoesNotWaitForAJournal(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.shard(7)
 		s := n.Space(7)
-		s.mu.Lock() // as while the journal is synced
-		n.do(func() { n.status() })
-		s.mu.Unlock()
+		s.out = outbox.New(n.journals, outbox.Space{ID: 7, Level: func() uint64 { // asked while the outbox is locked
+			n.do(func() { n.status(map[ident.ShardID]ShardStatus{}) })
+			return 1
+		}})
+		s.out.Adopt([]catalog.Write{{}}, true)
+		s.out.Visible()
 	})
 }
 

@@ -1,6 +1,10 @@
 package raftnode
 
-import "sync"
+import (
+	"context"
+	"sync"
+	"time"
+)
 
 // mail is an unbounded queue of work for one goroutine: put never blocks, so two
 // goroutines that hand each other work cannot lock each other up. What is put in
@@ -30,4 +34,44 @@ func (m *mail) take() []func() {
 	work := m.work
 	m.work = nil
 	return work
+}
+
+// ask has the goroutine of a mailbox call fn, and waits for what it returns. When ctx ends first, fn is called all the same.
+func ask[T any](ctx context.Context, m *mail, fn func() (T, error)) (T, error) {
+	type answer struct {
+		value T
+		err   error
+	}
+	got := make(chan answer, 1)
+	m.put(func() {
+		value, err := fn()
+		got <- answer{value, err}
+	})
+	select {
+	case a := <-got:
+		return a.value, a.err
+	case <-ctx.Done():
+		return *new(T), ctx.Err()
+	}
+}
+
+// await is ask for work that says by itself when it is done, once.
+func await(ctx context.Context, m *mail, begin func(done func(error))) error {
+	got := make(chan error, 1)
+	m.put(func() { begin(func(err error) { got <- err }) })
+	select {
+	case err := <-got:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// pause waits for a time, and is false when ctx has ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
 }

@@ -190,15 +190,6 @@ func (n *Node) overcome(shard ident.ShardID, kind error) {
 	}
 }
 
-// anyHeard reports whether one of the boxes was heard lately.
-func (n *Node) anyHeard(boxes []ident.BoxID) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.ContainsFunc(boxes, func(b ident.BoxID) bool {
-		return b != n.cfg.Box && n.now().Sub(n.heard[b]) < beatMissing
-	})
-}
-
 // audit looks whether everything is here that the state names, and has fetched
 // what is not. Unlike a rescan it leaves the replica whole until something is missing.
 func (d *debt) audit(ctx context.Context) {

@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -29,6 +28,7 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/outbox"
+	"redhen/raftnode/peer"
 	"redhen/raftnode/raftlog"
 	"redhen/raftnode/tally"
 	"redhen/raftnode/transport"
@@ -105,9 +105,9 @@ type Node struct {
 	folder   *disk.Folder
 	journals outbox.Config
 	mail     *mail
-	walls    walls
+	peers    *peer.List
+	line     peer.Line
 	tallies  *tally.Book
-	opened   time.Time
 	boot     uint64 // drawn at every start: of beats, and the incarnation of write IDs
 
 	// Run's loop only.
@@ -125,17 +125,12 @@ type Node struct {
 	replicas map[ident.ShardID]*replica
 	spaces   map[ident.ShardID]*Space
 	waiting  map[awaited][]chan entry.Result
-	houses   map[ident.BoxID]ident.HouseID
-	known    map[ident.BoxID]bool // active boxes, by the roster
-	met      []roster.Box         // see Meet
-	news     chan struct{}        // closed and renewed when the circle shard changes
+	news     chan struct{} // closed and renewed when the circle shard changes
 	troubles map[ident.ShardID]error
 	damaged  []DamagedJournal // kept aside
 	mends    map[ident.ShardID]mends
 	leaders  map[ident.ShardID]ident.BoxID // of shards not held here, as last heard
-	distance map[ident.BoxID]time.Duration // round trip of the last beat
 	ended    bool
-	heard    map[ident.BoxID]time.Time // of the last beat
 
 	branches []*branch // states that were put aside and are not home yet
 
@@ -186,26 +181,20 @@ func newNode(cfg Config) (*Node, error) {
 		replicas:   map[ident.ShardID]*replica{},
 		spaces:     map[ident.ShardID]*Space{},
 		waiting:    map[awaited][]chan entry.Result{},
-		houses:     map[ident.BoxID]ident.HouseID{},
-		known:      map[ident.BoxID]bool{},
 		news:       make(chan struct{}),
 		troubles:   map[ident.ShardID]error{},
 		mends:      map[ident.ShardID]mends{},
 		leaders:    map[ident.ShardID]ident.BoxID{},
-		distance:   map[ident.BoxID]time.Duration{},
-		heard:      map[ident.BoxID]time.Time{},
 		started:    make(chan struct{}),
 	}
+	n.peers, n.line = peer.NewList(cfg.Box, cfg.Now), peer.Line{Net: cfg.Net, Logger: cfg.Logger, Open: n.started}
 	n.folder = &disk.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: knownCircle{n}, Logger: cfg.Logger, Now: cfg.Now,
-		Applier: entry.Applier{Directory: &n.machine, HouseOf: n.houseOf},
+		Applier: entry.Applier{Directory: &n.machine, HouseOf: n.peers.HouseOf},
 	}
 	n.journals = outbox.Config{Box: cfg.Box, Dir: cfg.Dir, FS: cfg.FS, Logger: cfg.Logger, Now: cfg.Now}
-	n.opened = n.now()
 	n.life, n.end = context.WithCancel(context.Background())
-	for _, b := range cfg.Known {
-		n.known[b] = true
-	}
+	n.peers.Add(cfg.Known)
 	n.beats, n.tallies = newBeats(n), tally.New(n.boot)
 	var err error
 	n.exchange, err = exchange.New(exchange.Config{Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now})

@@ -3,13 +3,13 @@ package raftnode
 import (
 	"context"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
+	"redhen/raftnode/peer"
 )
 
 // A box that was in a circle and has lost its states with the notes beside them does not know which numbers
@@ -55,10 +55,8 @@ func (n *Node) findCircle(ctx context.Context) {
 			return
 		}
 		n.log.Debug("records of the circle not to be had now", "err", err)
-		select {
-		case <-ctx.Done():
+		if !pause(ctx, debtRetry) {
 			return
-		case <-time.After(debtRetry):
 		}
 	}
 }
@@ -107,8 +105,8 @@ func (n *Node) renewOffers(ctx context.Context) (newest []ident.BoxID) {
 			continue
 		}
 		var r stateReply
-		try, end := context.WithTimeout(ctx, callFor)
-		err := n.call(try, st.Box, serviceState, stateCall{Shard: ident.CircleShard, AtLeast: st.Shards[i].Applied}, &r)
+		try, end := context.WithTimeout(ctx, peer.CallFor)
+		err := n.line.Call(try, st.Box, serviceState, stateCall{Shard: ident.CircleShard, AtLeast: st.Shards[i].Applied}, &r)
 		end()
 		switch {
 		case err != nil || !r.Have:

@@ -10,6 +10,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/peer"
 	"redhen/raftnode/transport"
 )
 
@@ -27,18 +28,16 @@ const (
 	smallCost  = 1 << 10
 )
 
-func (n *Node) serveFree(ctx context.Context, _ ident.BoxID, s transport.Stream) {
-	serveList(n, s, func(want int64) ([]int64, error) {
-		if want > n.cfg.Chunks.Free() {
-			_ = n.clearAway(ctx, want) // else there is what there is
-		}
-		return []int64{n.cfg.Chunks.Free()}, nil
-	})
+func (n *Node) serveFree(ctx context.Context, _ ident.BoxID, want int64) ([]int64, error) {
+	if want > n.cfg.Chunks.Free() {
+		_ = n.clearAway(ctx, want) // else there is what there is
+	}
+	return []int64{n.cfg.Chunks.Free()}, nil
 }
 
 // Free returns for how many more bytes this box has room, and each other one that says so in time.
 func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.askFree(ctx, n.others(), 0)
+	free := n.askFree(ctx, n.peers.Others(), 0)
 	free[n.cfg.Box] = n.cfg.Chunks.Free()
 	return free
 }
@@ -47,7 +46,7 @@ func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
 func (n *Node) askFree(ctx context.Context, boxes []ident.BoxID, want int64) map[ident.BoxID]int64 {
 	patience := statusFor
 	if want > 0 {
-		patience = callFor
+		patience = peer.CallFor
 	}
 	ctx, end := context.WithTimeout(ctx, patience)
 	defer end()
@@ -79,7 +78,7 @@ func (s *Space) enough(boxes []ident.BoxID) bool {
 
 // freeAtVoters returns the room of the other voters in reach; of none where those are too few.
 func (s *Space) freeAtVoters(ctx context.Context, want int64) map[ident.BoxID]int64 {
-	boxes := slices.DeleteFunc(s.pushOrder(s.membership()), func(box ident.BoxID) bool { return !s.n.mayBeThere(box) })
+	boxes := slices.DeleteFunc(s.pushOrder(s.membership()), func(box ident.BoxID) bool { return !s.n.peers.MayBeThere(box) })
 	if !s.enough(boxes) {
 		return nil
 	}

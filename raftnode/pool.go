@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/peer"
 )
 
 // Where no holder of a shard has a state to give, each would wait for the others. But states are the same at all, and
@@ -33,7 +34,7 @@ func (r *replica) poolAfter() time.Duration {
 // pool has a stateless replica opened anew with the files of the other holders, if all have said that they
 // wait, too, and this one goes first.
 func (n *Node) pool(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(n.keepersOf(rep.Shard), maps.Values(cmp.Or(rep.standIn, rep).Members().Boxes)), n.others()
+	boxes, active := slices.AppendSeq(n.keepersOf(rep.Shard), maps.Values(cmp.Or(rep.standIn, rep).Members().Boxes)), n.peers.Others()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
 	if len(boxes) == 0 || n.Level() < 2 {
@@ -42,8 +43,8 @@ func (n *Node) pool(ctx context.Context, rep *replica) bool {
 	var left []snapshotRef
 	for _, box := range boxes {
 		var r stateReply
-		try, end := context.WithTimeout(ctx, callFor)
-		err := n.call(try, box, serviceState, stateCall{Shard: rep.Shard, Left: true}, &r)
+		try, end := context.WithTimeout(ctx, peer.CallFor)
+		err := n.line.Call(try, box, serviceState, stateCall{Shard: rep.Shard, Left: true}, &r)
 		if end(); err != nil || !r.Have || len(r.Left) > maxLeft || cmp.Or(r.End.Compare(rep.LogEnd()), cmp.Compare(n.cfg.Box, box)) > 0 {
 			return false
 		}

@@ -13,7 +13,6 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/transport"
 )
 
 // serviceRead is the service by which a box without a replica asks one that has it.
@@ -194,9 +193,7 @@ func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
 		if !errors.Is(err, ErrApart) && !errors.Is(err, ErrNoSpace) && !errors.Is(err, kv.ErrDamaged) && !errors.Is(err, kv.ErrClosed) {
 			return r, err
 		}
-		select {
-		case <-time.After(retryMin):
-		case <-patience.Done():
+		if !pause(patience, retryMin) {
 			return s.askAny(ctx, q, err)
 		}
 	}
@@ -234,7 +231,7 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 		q.Date = s.n.now().UnixMilli()
 	}
 	q.Index, q.Own = s.unsettled(q.Any)
-	r, err := s.askHolders(ctx, q, s.n.sortedByRTT(holders))
+	r, err := s.askHolders(ctx, q, s.n.peers.Nearest(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
@@ -286,7 +283,7 @@ func (s *Space) askHolders(ctx context.Context, q readCallOf, boxes []ident.BoxI
 func (s *Space) askBox(ctx context.Context, q readCallOf, box ident.BoxID) (r readReply, err error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	err = s.n.call(ctx, box, serviceRead, q, &r)
+	err = s.n.line.Call(ctx, box, serviceRead, q, &r)
 	switch {
 	case err != nil:
 	case r.Code == codeNotHere:
@@ -408,21 +405,14 @@ func lookInto(v catalog.View, q readCallOf) (r readReply, err error) {
 }
 
 // serveRead answers another box from the replica here.
-func (n *Node) serveRead(ctx context.Context, from ident.BoxID, st transport.Stream) {
-	var q readCallOf
-	if err := readCall(st, &q); err != nil {
-		n.log.Warn("call refused", "service", serviceRead, "box", from.Short(), "err", err)
-		return
-	}
+func (n *Node) serveRead(ctx context.Context, from ident.BoxID, q readCallOf) (readReply, error) {
 	if n.replica(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
-		n.reply(st, readReply{Code: codeNotHere})
-		return
+		return readReply{Code: codeNotHere}, nil
 	}
 	s := n.Space(q.Shard)
 	rep := s.here()
 	if rep == nil {
-		n.reply(st, readReply{Code: codeNotHere})
-		return
+		return readReply{Code: codeNotHere}, nil
 	}
 	applied, err := s.enoughFor(ctx, rep, q)
 	var r readReply
@@ -433,7 +423,7 @@ func (n *Node) serveRead(ctx context.Context, from ident.BoxID, st transport.Str
 		r = readReply{Code: codeOf(err)}
 	}
 	r.Applied = applied
-	n.reply(st, r.fit())
+	return r.fit(), nil
 }
 
 // enoughFor waits until the state here has what readers at the asking box have

@@ -19,25 +19,14 @@ var ErrDecides = errors.New("this box decides for the circle")
 // branch (branch.go), and stay until all of that is home. Its spaces follow by themselves: what only this box has of
 // them goes into the journals, and from there to the others. ErrDecides: nothing was changed, nor by any other error.
 func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	n.mu.Lock()
-	for _, b := range boxes {
-		n.known[b] = true
-	}
-	n.mu.Unlock()
+	n.peers.Add(boxes)
 	if there, err := n.mayRejoin(id); there || err != nil {
 		return err
 	}
 	if err := n.fetchCopy(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
-	done := make(chan error, 1)
-	n.mail.put(func() { n.rejoin(id, func(err error) { done <- err }) })
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await(ctx, n.mail, func(done func(error)) { n.rejoin(id, done) })
 }
 
 // mayRejoin tells whether the box has that place already, or why it cannot take it.

@@ -17,7 +17,6 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/manifest"
-	"redhen/raftnode/transport"
 )
 
 // serviceRoom is the service, of level 2, by which a box clears its garbage away for a content,
@@ -206,22 +205,20 @@ func (n *Node) roomOffers(ctx context.Context, boxes []ident.BoxID, call roomCal
 	return slices.DeleteFunc(offers, func(o roomOffer) bool { return o.box == "" })
 }
 
-func (n *Node) serveRoom(ctx context.Context, _ ident.BoxID, s transport.Stream) {
-	serveList(n, s, func(call roomCall) ([]leaving, error) {
-		rest, missing := call.Content.Size, map[chunk.Hash]bool{}
-		if call.Content.Depth > 0 { // its listings
-			rest += (rest/chunk.Size + 1) * int64(len(chunk.Hash{}))
+func (n *Node) serveRoom(ctx context.Context, _ ident.BoxID, call roomCall) ([]leaving, error) {
+	rest, missing := call.Content.Size, map[chunk.Hash]bool{}
+	if call.Content.Depth > 0 { // its listings
+		rest += (rest/chunk.Size + 1) * int64(len(chunk.Hash{}))
+	}
+	err := n.walk(ctx, &call.Content, func(h chunk.Hash) {
+		size := n.cfg.Chunks.SizeOf(h)
+		if rest -= size; size == 0 {
+			missing[h] = true
 		}
-		err := n.walk(ctx, &call.Content, func(h chunk.Hash) {
-			size := n.cfg.Chunks.SizeOf(h)
-			if rest -= size; size == 0 {
-				missing[h] = true
-			}
-		})
-		if err != nil || len(missing) == 0 {
-			return nil, err
-		}
-		rest = min(rest, int64(len(missing))*chunk.Size)
-		return n.findRoom(ctx, call.Author, need{rest, rest})
 	})
+	if err != nil || len(missing) == 0 {
+		return nil, err
+	}
+	rest = min(rest, int64(len(missing))*chunk.Size)
+	return n.findRoom(ctx, call.Author, need{rest, rest})
 }

@@ -69,7 +69,7 @@ func (n *Node) listing(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	if !errors.Is(err, chunk.ErrMissing) {
 		return b, err
 	}
-	return n.exchange.Get(ctx, slices.DeleteFunc(n.others(), func(box ident.BoxID) bool { return !n.canAsk(box) }), h)
+	return n.exchange.Get(ctx, slices.DeleteFunc(n.peers.Others(), func(box ident.BoxID) bool { return !n.canAsk(box) }), h)
 }
 
 // neededByJournals tells what the unsettled writes of this box need, journaled or not.
@@ -170,14 +170,7 @@ func (n *Node) keepsAll(ctx context.Context) error {
 
 // nothingMoves asks the loop for snapshotsMove.
 func (n *Node) nothingMoves(ctx context.Context) error {
-	done := make(chan error, 1)
-	n.mail.put(func() { done <- n.snapshotsMove() })
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await(ctx, n.mail, func(done func(error)) { done(n.snapshotsMove()) })
 }
 
 // unsettled says why it is not known what the replica needs, "" when it is.

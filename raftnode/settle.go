@@ -15,7 +15,6 @@ import (
 	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
-	"redhen/raftnode/transport"
 )
 
 // serviceSettle is the service by which a box has an entry committed by the leader.
@@ -74,7 +73,7 @@ func (n *Node) await(what awaited) (<-chan entry.Result, func()) {
 func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
 	here, cancel := n.await(awaited{shard, key})
 	defer cancel()
-	pause := retryMin
+	wait := retryMin
 	for {
 		res, err := n.attempt(ctx, shard, key, e, here)
 		if err == nil {
@@ -91,9 +90,9 @@ func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e en
 		case res := <-here:
 			return res, nil
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(wait):
 		}
-		pause = min(2*pause, retryMax)
+		wait = min(2*wait, retryMax)
 	}
 }
 
@@ -254,7 +253,7 @@ func (r settleReply) again() bool { return r.result("").Again() }
 
 func (n *Node) askLeader(ctx context.Context, leader ident.BoxID, call settleCall, there chan<- settleReply, failed chan<- error) {
 	var reply settleReply
-	err := n.call(ctx, leader, serviceSettle, call, &reply)
+	err := n.line.Call(ctx, leader, serviceSettle, call, &reply)
 	switch {
 	case err != nil:
 		n.forgetLeader(call.Shard)
@@ -269,15 +268,10 @@ func (n *Node) askLeader(ctx context.Context, leader ident.BoxID, call settleCal
 }
 
 // serveSettle answers a settleCall. A box may only bring writes of its own.
-func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, s transport.Stream) {
-	var call settleCall
-	if err := readCall(s, &call); err != nil {
-		n.log.Warn("call refused", "service", serviceSettle, "box", from.Short(), "err", err)
-		return
-	}
+func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, call settleCall) (settleReply, error) {
 	if err := mayBring(from, call); err != nil {
 		n.log.Warn("call refused", "service", serviceSettle, "box", from.Short(), "err", err)
-		return
+		return settleReply{}, err
 	}
 	here, cancel := n.await(awaited{call.Shard, call.Key})
 	defer cancel()
@@ -287,17 +281,15 @@ func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, s transport.St
 	for {
 		select {
 		case res := <-here:
-			n.reply(s, settleReply{Done: true, Write: res.Write, Command: res.Command, Kept: res.Kept})
-			return
+			return settleReply{Done: true, Write: res.Write, Command: res.Command, Kept: res.Kept}, nil
 		case err := <-failed:
 			if err != nil {
-				n.reply(s, settleReply{Leader: n.hintLeader(call.Shard)})
-				return
+				return settleReply{Leader: n.hintLeader(call.Shard)}, nil
 			}
 		case <-timeout:
-			return
+			return settleReply{}, ErrLate
 		case <-ctx.Done():
-			return
+			return settleReply{}, ctx.Err()
 		}
 	}
 }
@@ -330,36 +322,4 @@ func mayBring(from ident.BoxID, call settleCall) error {
 		return fmt.Errorf("entry: %w", wire.ErrTooLarge)
 	}
 	return nil
-}
-
-// call asks another box one question and reads one answer.
-func (n *Node) call(ctx context.Context, to ident.BoxID, service string, question, answer any) error {
-	s, err := n.cfg.Net.Dial(ctx, to, service)
-	if err != nil {
-		return fmt.Errorf("call %s at %s: %w", service, to.Short(), err)
-	}
-	defer s.Close()
-	stop := context.AfterFunc(ctx, func() { s.Reset() })
-	defer stop()
-	if err := wire.Write(s, question); err != nil {
-		return fmt.Errorf("call %s at %s: %w", service, to.Short(), err)
-	}
-	s.CloseWrite()
-	if err := wire.Read(s, 0, answer); err != nil {
-		return fmt.Errorf("call %s at %s: %w", service, to.Short(), err)
-	}
-	return nil
-}
-
-func readCall(s transport.Stream, question any) error {
-	if err := s.SetDeadline(time.Now().Add(callFor)); err != nil {
-		return err
-	}
-	return wire.Read(s, 2*entry.Max, question)
-}
-
-func (n *Node) reply(s transport.Stream, answer any) {
-	if err := wire.Write(s, answer); err != nil {
-		n.log.Debug("reply", "err", err)
-	}
 }

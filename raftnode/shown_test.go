@@ -128,7 +128,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 			s, _ := waitingSpace(t, 0)
 			mesh := transport.NewMesh(1)
 			defer mesh.Close()
-			s.n.cfg.Net = mesh.Join(s.n.cfg.Box)
+			s.n.line.Net = mesh.Join(s.n.cfg.Box)
 			var ask []ident.BoxID
 			for i, kind := range boxes {
 				box := ident.BoxID(fmt.Sprint("box ", i))
@@ -142,7 +142,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 						return
 					}
 					var q readCallOf
-					if err := readCall(st, &q); err != nil {
+					if err := wire.Read(st, 0, &q); err != nil {
 						t.Errorf("box %d: %v", i, err)
 					}
 					wire.Write(st, readReply{Applied: 9})

@@ -221,7 +221,7 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, err
 	}
 	b, fetchErr := s.fetchChunk(ctx, h)
-	if fetchErr != nil && s.n.noFriends() {
+	if fetchErr != nil && s.n.peers.None() {
 		s.noteBroken()
 		return nil, fmt.Errorf("%w: %w", err, chunk.ErrOnlyCopy)
 	}
@@ -330,17 +330,8 @@ func (n *Node) TogetherWithout(box ident.BoxID) bool {
 
 // heardWithout returns the replicas whose boxes were heard lately since the start,
 // but for that of one box.
-func (r *replica) heardWithout(left ident.BoxID) (ids []ident.ReplicaID) {
-	r.n.mu.Lock()
-	defer r.n.mu.Unlock()
-	now := r.n.now()
-	for id, box := range r.Members().Boxes {
-		last, ever := r.n.heard[box]
-		if box == r.n.cfg.Box || box != left && ever && now.Sub(last) < apartAfter {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func (r *replica) heardWithout(left ident.BoxID) []ident.ReplicaID {
+	return r.Members().At(func(box ident.BoxID) bool { return box != left && r.n.peers.There(box) })
 }
 
 func (r *replica) apart() bool {
@@ -349,21 +340,7 @@ func (r *replica) apart() bool {
 
 // heard returns the replicas whose boxes were heard lately, by their beats. One that
 // was not heard yet counts, for as long as it could take.
-func (r *replica) heard() (ids []ident.ReplicaID) {
-	r.n.mu.Lock()
-	defer r.n.mu.Unlock()
-	now := r.n.now()
-	for id, box := range r.Members().Boxes {
-		last := r.n.heard[box]
-		if last.Before(r.n.opened) {
-			last = r.n.opened
-		}
-		if box == r.n.cfg.Box || now.Sub(last) < apartAfter {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
+func (r *replica) heard() []ident.ReplicaID { return r.Members().At(r.n.peers.MayBeThere) }
 
 // leadless returns for how long the replica has known no leader.
 func (r *replica) leadless() time.Duration {

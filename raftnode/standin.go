@@ -35,7 +35,7 @@ func (s *Space) makeshift() *replica {
 // stranded returns the makeshift while a box that has friends hears none that holds the space.
 func (s *Space) stranded() *replica {
 	rep := s.makeshift()
-	if rep == nil || s.n.noFriends() || s.n.now().Sub(s.n.opened) < apartAfter || s.n.anyHeard(s.n.holders(s.id)) {
+	if rep == nil || s.n.peers.None() || slices.ContainsFunc(s.n.holders(s.id), s.n.peers.MayBeThere) {
 		return nil
 	}
 	return rep

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/peer"
 )
 
 // serviceStatus is the service by which boxes tell each other how their shards are.
@@ -85,41 +85,31 @@ func (m MemberStatus) Complete() bool { return m.Known && m.Behind == 0 && !m.Ow
 
 // Status returns what this box knows of itself.
 func (n *Node) Status(ctx context.Context) (Status, error) {
-	type groups struct {
-		st     Status
-		shards map[ident.ShardID]ShardStatus
+	shards := map[ident.ShardID]ShardStatus{}
+	st, err := ask(ctx, n.mail, func() (Status, error) { return n.status(shards), nil })
+	if err != nil {
+		return Status{}, err
 	}
-	got := make(chan groups, 1)
-	n.mail.put(func() {
-		st, shards := n.status()
-		got <- groups{st, shards}
-	})
-	select {
-	case g := <-got:
-		g.st.Chunks, g.st.Bytes = n.usage(ctx)
-		g.st.Care = n.care.status()
-		n.addSpaces(g.shards)
-		n.addCards(g.shards)
-		for _, id := range slices.Sorted(maps.Keys(g.shards)) {
-			g.st.Shards = append(g.st.Shards, g.shards[id])
-		}
-		return g.st, nil
-	case <-ctx.Done():
-		return Status{}, ctx.Err()
+	st.Chunks, st.Bytes = n.usage(ctx)
+	st.Care = n.care.status()
+	n.addSpaces(shards)
+	n.addCards(shards)
+	for _, id := range slices.Sorted(maps.Keys(shards)) {
+		st.Shards = append(st.Shards, shards[id])
 	}
+	return st, nil
 }
 
-// status is what the loop knows.
-func (n *Node) status() (Status, map[ident.ShardID]ShardStatus) {
+// status returns what the loop knows of boxes, and fills in what it knows of shards.
+func (n *Node) status(shards map[ident.ShardID]ShardStatus) Status {
 	st := Status{Box: n.cfg.Box, Time: n.now().UnixMilli()}
-	for _, box := range n.others() {
+	for _, box := range n.peers.Others() {
 		st.Boxes = append(st.Boxes, n.beats.status(box))
 	}
-	shards := map[ident.ShardID]ShardStatus{}
 	for shard, g := range n.groups {
 		shards[shard] = g.status()
 	}
-	return st, shards
+	return st
 }
 
 // addSpaces adds what the loop does not know, and must not wait for: a Space may be
@@ -215,7 +205,7 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 		}
 		wg.Go(func() {
 			var st Status
-			if n.call(ctx, b.Box, serviceStatus, struct{}{}, &st) == nil && st.Box == b.Box {
+			if n.line.Call(ctx, b.Box, serviceStatus, struct{}{}, &st) == nil && st.Box == b.Box {
 				mu.Lock()
 				defer mu.Unlock()
 				list = append(list, st)
@@ -229,14 +219,8 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 
 const statusFor = 2 * time.Second
 
-func (n *Node) serveStatus(ctx context.Context, from ident.BoxID, s transport.Stream) {
-	var q struct{}
-	if readCall(s, &q) != nil {
-		return
-	}
-	if st, err := n.Status(ctx); err == nil {
-		n.reply(s, st)
-	}
+func (n *Node) serveStatus(ctx context.Context, _ ident.BoxID, _ struct{}) (Status, error) {
+	return n.Status(ctx)
 }
 
 // mends counts the damage to one replica that was made good.
@@ -271,61 +255,15 @@ func (n *Node) houseName() (name string) {
 // serve registers what this box answers.
 func (n *Node) serve() {
 	n.cfg.Net.Receive(n.receive)
-	n.cfg.Net.Handle(serviceSettle, n.whenRunning(n.serveSettle))
-	n.cfg.Net.Handle(serviceRead, n.whenRunning(n.serveRead))
-	n.cfg.Net.Handle(serviceState, n.whenRunning(n.serveState))
-	n.cfg.Net.Handle(serviceStatus, n.whenRunning(n.serveStatus))
-	n.cfg.Net.Handle(serviceVouch, n.whenRunning(n.serveVouch))
-}
-
-type handler = func(context.Context, ident.BoxID, transport.Stream)
-
-// whenRunning refuses strangers and holds calls back until Run has begun.
-func (n *Node) whenRunning(h handler) handler {
-	return func(ctx context.Context, from ident.BoxID, s transport.Stream) {
-		select {
-		case <-n.started:
-		case <-ctx.Done():
-			return
-		}
-		h(ctx, from, s)
-	}
-}
-
-// heardBeat passes on what a beat taught about the link.
-func (n *Node) heardBeat(from ident.BoxID, p *pulse) {
-	n.mu.Lock()
-	n.distance[from], n.heard[from] = p.rtt, p.heard
-	n.mu.Unlock()
-	if meter, ok := n.cfg.Net.(rttMeter); ok && p.rtt > 0 {
-		meter.SetRTT(from, p.rtt)
-	}
-}
-
-// lostSight is told that a box fell silent: what its link was like tells nothing now,
-// and it must not be asked before those that are there.
-func (n *Node) lostSight(box ident.BoxID) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.distance, box)
-}
-
-// rttMeter is a network that paces bulk by the round trips of beats.
-type rttMeter interface {
-	SetRTT(box ident.BoxID, rtt time.Duration)
-}
-
-// sortedByRTT orders boxes by the round trip of their last beat, those without one last.
-func (n *Node) sortedByRTT(boxes []ident.BoxID) []ident.BoxID {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	far := func(b ident.BoxID) time.Duration {
-		if d, ok := n.distance[b]; ok {
-			return d
-		}
-		return time.Hour
-	}
-	return slices.SortedStableFunc(slices.Values(boxes), func(a, b ident.BoxID) int { return cmp.Compare(far(a), far(b)) })
+	peer.Serve(n.line, serviceSettle, n.serveSettle)
+	peer.Serve(n.line, serviceRead, n.serveRead)
+	peer.Serve(n.line, serviceState, n.serveState)
+	peer.Serve(n.line, serviceStatus, n.serveStatus)
+	peer.Serve(n.line, serviceVouch, n.serveVouch)
+	peer.ServeList(n.line, serviceRelied, n.serveRelied)
+	peer.ServeList(n.line, serviceFree, n.serveFree)
+	peer.ServeList(n.line, serviceRoom, n.serveRoom)
+	peer.ServeList(n.line, serviceWeigh, n.serveWeigh)
 }
 
 // StateHash returns the hash of a shard's state here, and the index of the last

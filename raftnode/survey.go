@@ -5,19 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"redhen/provision/ident"
-	"redhen/provision/wire"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/peer"
 )
 
 // serviceRelied is the service, of level 2, by which a box says which chunks are on their way
@@ -151,15 +149,7 @@ func (n *Node) holdsJust(ctx context.Context, reps map[ident.ShardID]*replica) e
 }
 
 // canAsk reports whether a box has the services of level 2, and may be in reach.
-func (n *Node) canAsk(box ident.BoxID) bool { return n.mayBeThere(box) && n.levelOf(box) >= 2 }
-
-// mayBeThere reports whether a box was heard lately, or could not be yet.
-func (n *Node) mayBeThere(box ident.BoxID) bool {
-	n.mu.Lock()
-	last := n.heard[box]
-	n.mu.Unlock()
-	return min(n.now().Sub(last), n.now().Sub(n.opened)) < apartAfter
-}
+func (n *Node) canAsk(box ident.BoxID) bool { return n.peers.MayBeThere(box) && n.levelOf(box) >= 2 }
 
 // askRelied tells what is on its way at the other boxes, and returns those that did not say.
 func (n *Node) askRelied(ctx context.Context, tell func(chunk.Hash)) (silent chunk.Holders) {
@@ -167,7 +157,7 @@ func (n *Node) askRelied(ctx context.Context, tell func(chunk.Hash)) (silent chu
 	defer end()
 	var mu sync.Mutex // guards tell and silent
 	var all sync.WaitGroup
-	for _, box := range n.others() {
+	for _, box := range n.peers.Others() {
 		all.Go(func() {
 			hs, err := askList[chunk.Hash](ctx, n, box, serviceRelied, struct{}{})
 			mu.Lock()
@@ -184,56 +174,15 @@ func (n *Node) askRelied(ctx context.Context, tell func(chunk.Hash)) (silent chu
 	return silent
 }
 
-func (n *Node) serveRelied(ctx context.Context, _ ident.BoxID, s transport.Stream) {
-	serveList(n, s, func(struct{}) (hs []chunk.Hash, err error) {
-		err = n.underWay(ctx, func(h chunk.Hash) { hs = append(hs, h) })
-		return hs, err
-	})
+func (n *Node) serveRelied(ctx context.Context, _ ident.BoxID, _ struct{}) (hs []chunk.Hash, err error) {
+	err = n.underWay(ctx, func(h chunk.Hash) { hs = append(hs, h) })
+	return hs, err
 }
 
-// Limits of a list that one box gives another.
-const (
-	listPart = 1024
-	maxParts = 4096
-)
-
-// askList asks a box of level 2 a question whose answer is a list: in parts, the last one empty.
-func askList[T any](ctx context.Context, n *Node, box ident.BoxID, service string, question any) (list []T, err error) {
+// askList asks a box for a list, if it has the services of level 2 and may be in reach.
+func askList[T any](ctx context.Context, n *Node, box ident.BoxID, service string, question any) ([]T, error) {
 	if !n.canAsk(box) {
 		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), ErrApart)
 	}
-	s, err := n.cfg.Net.Dial(ctx, box, service)
-	if err != nil {
-		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), err)
-	}
-	defer s.Close()
-	defer context.AfterFunc(ctx, func() { s.Reset() })()
-	for err = wire.Write(s, question); err == nil; {
-		var part []T
-		if err = wire.Read(s, 0, &part); err == nil && len(part) == 0 {
-			return list, nil
-		}
-		if list = append(list, part...); len(list) > maxParts*listPart {
-			err = wire.ErrTooLarge
-		}
-	}
-	return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), err)
-}
-
-// serveList answers askList. After an error the list has no end.
-func serveList[Q, T any](n *Node, s transport.Stream, answer func(Q) ([]T, error)) {
-	var question Q
-	var list []T
-	err := readCall(s, &question)
-	if err == nil {
-		list, err = answer(question)
-	}
-	for _, part := range append(slices.Collect(slices.Chunk(list, listPart)), []T{}) {
-		if err == nil {
-			err = errors.Join(s.SetDeadline(time.Now().Add(callFor)), wire.Write(s, part))
-		}
-	}
-	if err != nil {
-		n.log.Debug("no answer", "err", err)
-	}
+	return peer.CallList[T](ctx, n.line, box, service, question)
 }

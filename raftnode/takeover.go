@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -57,25 +56,17 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(direc
 		if err != nil {
 			return err
 		}
-		done := make(chan error, 1)
-		n.mail.put(func() {
+		err = await(ctx, n.mail, func(done func(error)) {
 			if last, err := g.rep.Log.LastIndex(); err != nil || last != at || n.groups[g.shard] != g || g.leads() {
-				done <- cmp.Or(err, errChanging)
+				done(cmp.Or(err, errChanging))
 				return
 			}
-			n.beginEra(g, note, func(err error) { done <- err })
+			n.beginEra(g, note, done)
 		})
-		select {
-		case err = <-done:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 		if !errors.Is(err, errChanging) {
 			return err
 		}
-		select {
-		case <-time.After(retryMin):
-		case <-ctx.Done():
+		if !pause(ctx, retryMin) {
 			return ctx.Err()
 		}
 	}
@@ -84,35 +75,26 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(direc
 // mayTakeOver judges whether the circle's shard has lost most of its voters, and
 // whether of what is left this box has most.
 func (n *Node) mayTakeOver(ctx context.Context, lost []ident.BoxID) (*group, error) {
-	type verdict struct {
+	type survivors struct {
 		g      *group
 		others []ident.BoxID
-		err    error
 	}
-	got := make(chan verdict, 1)
-	n.mail.put(func() {
+	v, err := ask(ctx, n.mail, func() (survivors, error) {
 		g := n.groups[ident.CircleShard]
 		if g == nil {
-			got <- verdict{err: n.whyNoGroup(lost)}
-			return
+			return survivors{}, n.whyNoGroup(lost)
 		}
-		got <- verdict{g, n.left(g, lost), n.judgeLoss(g, lost)}
+		return survivors{g, n.left(g, lost)}, n.judgeLoss(g, lost)
 	})
-	var v verdict
-	select {
-	case v = <-got:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if v.err != nil && (!errors.Is(v.err, ErrEnoughLeft) || n.enoughVote(ctx, v.g.rep, v.others)) {
-		return nil, v.err
+	if err != nil && (!errors.Is(err, ErrEnoughLeft) || n.enoughVote(ctx, v.g.rep, v.others)) {
+		return nil, err
 	}
 	return v.g, n.hasMost(ctx, v.g.rep, v.others, false)
 }
 
 // whyNoGroup sends the keeper of a box whose records wait to be healed to another one that is heard.
 func (n *Node) whyNoGroup(lost []ident.BoxID) error {
-	for _, box := range n.others() {
+	for _, box := range n.peers.Others() {
 		if n.beats.alive(box) && !slices.Contains(lost, box) {
 			return &SurvivorError{box, true}
 		}
@@ -160,7 +142,7 @@ func (n *Node) hasMost(ctx context.Context, rep *replica, others []ident.BoxID, 
 func (n *Node) askLog(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	err = n.call(ctx, box, serviceState, stateCall{Shard: shard, Log: true}, &r)
+	err = n.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Log: true}, &r)
 	return r, err
 }
 
@@ -236,7 +218,7 @@ func (n *Node) offerEras() {
 		}
 		move(&g.standing, offering)
 		voters := g.voterBoxes()
-		others := slices.DeleteFunc(n.left(g, nil), func(b ident.BoxID) bool { return !n.active(b) })
+		others := slices.DeleteFunc(n.left(g, nil), func(b ident.BoxID) bool { return !n.peers.Active(b) })
 		n.spawn(func(ctx context.Context) {
 			if err := n.offerEra(ctx, g.rep, voters, others); err != nil && ctx.Err() == nil {
 				n.log.Info("space cannot go on yet", "shard", shard, "err", err)
@@ -259,14 +241,14 @@ func (g *group) leaderless() bool {
 
 // lostMost reports whether those voters that are in the circle are no majority.
 func (n *Node) lostMost(g *group) bool {
-	return len(g.mem.Voters()) > 0 && !g.mem.Majority(g.mem.At(n.active))
+	return len(g.mem.Voters()) > 0 && !g.mem.Majority(g.mem.At(n.peers.Active))
 }
 
 // voterBoxes returns the boxes of the voters: of the half that is lost, while the
 // membership is joint.
 func (g *group) voterBoxes() []ident.BoxID {
 	ids := g.mem.Voters()
-	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.n.active(g.boxOf(id)) })
+	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.n.peers.Active(g.boxOf(id)) })
 	if g.mem.Joint() && member.Most(ids, left) {
 		ids = g.mem.Outgoing()
 	}
@@ -275,12 +257,6 @@ func (g *group) voterBoxes() []ident.BoxID {
 		boxes = append(boxes, g.boxOf(id))
 	}
 	return boxes
-}
-
-func (n *Node) active(b ident.BoxID) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.known[b]
 }
 
 func (n *Node) offerEra(ctx context.Context, rep *replica, voters, others []ident.BoxID) error {

@@ -14,7 +14,7 @@ import (
 // older versions and what was removed, rounded up by at most 1 MiB or a sixteenth. A box
 // that was not heard since the start is missing, and all are below level 2.
 func (n *Node) Sizes() map[ident.BoxID]map[ident.ShardID]int64 {
-	return n.tallies.Sizes(n.cfg.Box, n.others())
+	return n.tallies.Sizes(n.cfg.Box, n.peers.Others())
 }
 
 // keepTallies does what the loop must not wait for: it reads the states, and saves the counts.

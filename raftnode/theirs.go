@@ -12,6 +12,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
+	"redhen/raftnode/peer"
 )
 
 // States of other boxes are fetched to compare with, and to take their place.
@@ -68,7 +69,7 @@ func numberOf(p directory.Placement, box ident.BoxID) (id ident.ReplicaID) {
 // that counts this box under a number.
 func (n *Node) fetchCopy(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, counts ident.ReplicaID) error {
 	last := errors.New("nobody has it")
-	for _, box := range n.sortedByRTT(boxes) {
+	for _, box := range n.peers.Nearest(boxes) {
 		if box == n.cfg.Box {
 			continue
 		}
@@ -82,12 +83,12 @@ func (n *Node) fetchCopy(ctx context.Context, shard ident.ShardID, boxes []ident
 }
 
 func (n *Node) fetchCopyOf(ctx context.Context, shard ident.ShardID, box ident.BoxID, counts ident.ReplicaID) error {
-	ctx, end := context.WithTimeout(ctx, callFor)
+	ctx, end := context.WithTimeout(ctx, peer.CallFor)
 	defer end()
 	atLeast := uint64(1)
 	if counts != 0 { // an older copy may be on offer
 		var r stateReply
-		if err := n.call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r); err != nil {
+		if err := n.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r); err != nil {
 			return err
 		}
 		if numberOf(r.Placement, n.cfg.Box) != counts {
@@ -102,9 +103,9 @@ func (n *Node) fetchCopyOf(ctx context.Context, shard ident.ShardID, box ident.B
 // fetchStateOf brings a state from one box, for as long as ctx allows, and returns its index.
 func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, path string) (uint64, error) {
 	var r stateReply
-	try, end := context.WithTimeout(ctx, callFor)
+	try, end := context.WithTimeout(ctx, peer.CallFor)
 	defer end()
-	if err := n.call(try, box, serviceState, q, &r); err != nil {
+	if err := n.line.Call(try, box, serviceState, q, &r); err != nil {
 		return 0, err
 	}
 	if !r.Have {

@@ -1,6 +1,10 @@
 package raftnode
 
-import "time"
+import (
+	"time"
+
+	"redhen/raftnode/peer"
+)
 
 // Raft's timers, in ticks of Config.Tick (250 ms): a heartbeat every 0.5 s, an
 // election after 4–8 s without one, which is longer than a card's stall (FACTS.md).
@@ -13,7 +17,7 @@ const (
 // Beats and what hangs on them.
 const (
 	beatEvery   = time.Second
-	beatMissing = 4 * time.Second // no beat for so long: the box is away
+	beatMissing = peer.AwayAfter
 	apartAfter  = 4 * time.Second // no quorum for so long: the shard is apart
 	countsEvery = time.Minute     // what other boxes told of their logs is written so often, if it changed
 )
@@ -49,7 +53,6 @@ const (
 const (
 	answerAfter    = 10 * time.Second       // then a write is journaled and answered as kept in one house
 	offerFor       = 30 * time.Second       // then chunks are looked at again
-	callFor        = 30 * time.Second       // one call from box to box
 	lagFor         = 500 * time.Millisecond // to wait for the state here once the leader has answered
 	attemptFor     = 5 * time.Second        // one try to have an entry committed
 	retryMin       = 100 * time.Millisecond

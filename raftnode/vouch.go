@@ -17,7 +17,7 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/peer"
 )
 
 // Of two voters, each was needed for every decision. So one that has its log knows all that the other,
@@ -91,7 +91,7 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 	}
 	var all answers
 	// mutant: go on without asking after a lost log
-	for _, box := range n.sortedByRTT(n.everybody()) {
+	for _, box := range n.peers.Nearest(n.everybody()) {
 		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Era: rep.Members().Era})
 		switch {
 		case err != nil:
@@ -129,7 +129,7 @@ func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (place
 
 // everybody returns the other boxes of the circle, by all that this box knows.
 func (n *Node) everybody() []ident.BoxID {
-	boxes := n.others()
+	boxes := n.peers.Others()
 	_ = n.Directory(func(v directory.View) error { // without a circle there are none
 		for _, b := range v.Roster().Members() {
 			if b.ID != n.cfg.Box && !slices.Contains(boxes, b.ID) {
@@ -142,9 +142,9 @@ func (n *Node) everybody() []ident.BoxID {
 }
 
 func (n *Node) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vouchReply, err error) {
-	ctx, end := context.WithTimeout(ctx, callFor)
+	ctx, end := context.WithTimeout(ctx, peer.CallFor)
 	defer end()
-	err = n.call(ctx, box, serviceVouch, q, &r)
+	err = n.line.Call(ctx, box, serviceVouch, q, &r)
 	return r, err
 }
 
@@ -165,34 +165,21 @@ func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, ter
 	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.state, r.Ref.Size, r.Ref.Hash)
 }
 
-func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, s transport.Stream) {
-	var q vouchCall
-	if err := readCall(s, &q); err != nil {
-		n.log.Warn("call refused", "service", serviceVouch, "box", from.Short(), "err", err)
-		return
-	}
+func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) (vouchReply, error) {
 	rep := n.replica(q.Shard)
 	switch {
 	case rep == nil:
-		n.reply(s, vouchReply{})
-		return
+		return vouchReply{}, nil
 	case errors.Is(rep.failure(), ErrLogLost):
-		n.reply(s, vouchReply{Stand: standLost, End: rep.StateEnd()})
-		return
+		return vouchReply{Stand: standLost, End: rep.StateEnd()}, nil
 	case rep.failure() != nil:
-		n.reply(s, vouchReply{Stand: standCannot})
-		return
+		return vouchReply{Stand: standCannot}, nil
 	}
-	done := make(chan vouchReply, 1)
-	rep.work.put(func() { done <- rep.judge(from, q) })
-	select {
-	case r := <-done:
-		if q.Most && r.Stand >= standPair {
-			r = n.vouch(ctx, rep, from, q, r)
-		}
-		n.reply(s, r)
-	case <-ctx.Done():
+	r, err := ask(ctx, rep.work, func() (vouchReply, error) { return rep.judge(from, q), nil })
+	if q.Most && r.Stand >= standPair {
+		r = n.vouch(ctx, rep, from, q, r)
 	}
+	return r, err
 }
 
 // judge tells how the shard stands without a replica of another box; by the applier.
@@ -239,30 +226,16 @@ func (r *replica) memberships() ([]member.Set, error) {
 
 // vouch moves the group here to a later term, and offers the state with all that its log has.
 func (n *Node) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchCall, r vouchReply) vouchReply {
-	moved, ended := make(chan uint64, 1), make(chan error, 1)
-	n.mail.put(func() { moved <- n.leapTerm(rep, q) })
-	select {
-	case r.Term = <-moved:
-	case <-ctx.Done():
-	}
-	if ctx.Err() != nil || r.Term == 0 {
+	r.Term, _ = ask(ctx, n.mail, func() (uint64, error) { return n.leapTerm(rep, q), nil })
+	if r.Term == 0 {
 		return vouchReply{Stand: standCannot}
 	}
-	rep.work.put(func() {
-		s, err := rep.copyEnd()
-		if err == nil {
-			r.End, r.Ref = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
-		}
-		ended <- err
-	})
-	select {
-	case err := <-ended:
-		r.Vouched = err == nil
-		n.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.End.Index, "err", err)
-		return r
-	case <-ctx.Done():
-		return vouchReply{Stand: standCannot}
+	s, err := ask(ctx, rep.work, rep.copyEnd)
+	if r.Vouched = err == nil; r.Vouched {
+		r.End, r.Ref = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 	}
+	n.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.End.Index, "err", err)
+	return r
 }
 
 // leapTerm moves the group to a term that the lost replica never heard of, zero when it is gone; on the loop. Any word

@@ -9,7 +9,6 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/garbage"
 	"redhen/raftnode/manifest"
-	"redhen/raftnode/transport"
 )
 
 // serviceWeigh is the service, of level 2, by which a box without a replica has another Weigh.
@@ -68,7 +67,7 @@ func (s *Space) weighElsewhere(ctx context.Context, nodes []catalog.NodeID) (all
 	for part := range slices.Chunk(nodes, maxWeighed) {
 		var list []weight
 		err = ErrNoSpace
-		for _, box := range s.n.sortedByRTT(s.n.holders(s.id)) {
+		for _, box := range s.n.peers.Nearest(s.n.holders(s.id)) {
 			if list, err = askList[weight](ctx, s.n, box, serviceWeigh, weighCall{s.id, part}); err == nil {
 				break
 			}
@@ -81,12 +80,10 @@ func (s *Space) weighElsewhere(ctx context.Context, nodes []catalog.NodeID) (all
 	return all, nil
 }
 
-func (n *Node) serveWeigh(ctx context.Context, _ ident.BoxID, s transport.Stream) {
-	serveList(n, s, func(call weighCall) ([]weight, error) {
-		rep := n.replica(call.Shard)
-		if rep == nil || call.Shard == ident.CircleShard || n.Space(call.Shard).here() != rep {
-			return nil, errNoReplica
-		}
-		return rep.weigh(ctx, call.Nodes)
-	})
+func (n *Node) serveWeigh(ctx context.Context, _ ident.BoxID, call weighCall) ([]weight, error) {
+	rep := n.replica(call.Shard)
+	if rep == nil || call.Shard == ident.CircleShard || n.Space(call.Shard).here() != rep {
+		return nil, errNoReplica
+	}
+	return rep.weigh(ctx, call.Nodes)
 }

@@ -40,7 +40,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if s.n.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
 	}
-	if insist > 1 && (s.apart() || s.membership().KeptIn(s.n.houseOf) < insist) {
+	if insist > 1 && (s.apart() || s.membership().KeptIn(s.n.peers.HouseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
 	passed := insist < 2 && s.n.care.uploads.passed(op.Content)
@@ -146,7 +146,7 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 	if !p.Await(life) {
 		return
 	}
-	after, pause := p.After, retryMin
+	after, wait := p.After, retryMin
 	for life.Err() == nil {
 		select {
 		case s.slots <- struct{}{}: // for one try: what cannot be sent keeps nothing else from it
@@ -171,11 +171,8 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 			s.n.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
-		select {
-		case <-life.Done():
-		case <-time.After(pause):
-		}
-		pause = min(2*pause, retryMax)
+		pause(life, wait)
+		wait = min(2*wait, retryMax)
 	}
 }
 
@@ -269,10 +266,7 @@ func (s *Space) caughtUp(life context.Context, index uint64) bool {
 		if s.n.replica(s.id) != rep {
 			continue
 		}
-		select {
-		case <-time.After(retryMax): // it stopped, and is healed
-		case <-life.Done():
-		}
+		pause(life, retryMax) // it stopped, and is healed
 	}
 	return false
 }
@@ -357,7 +351,7 @@ func (s *Space) pushOrder(m member.Set) []ident.BoxID {
 		}
 	}
 	slices.Sort(boxes)
-	return s.n.sortedByRTT(slices.Compact(boxes))
+	return s.n.peers.Nearest(slices.Compact(boxes))
 }
 
 // membership is what this box knows of the space's replicas: from its own
@@ -367,16 +361,13 @@ func (s *Space) membership() member.Set {
 		return *rep.Members()
 	}
 	m := member.None()
-	_ = s.n.Directory(func(v directory.View) error { // without a circle there are none
-		p, _ := v.Placement(s.id)
-		for _, r := range p.Replicas {
-			m.Boxes[r.ID] = r.Box
-			if r.Role == placement.Voter {
-				m.Conf.Voters = append(m.Conf.Voters, uint64(r.ID))
-			}
+	p, _ := s.n.placement(s.id)
+	for _, r := range p.Replicas {
+		m.Boxes[r.ID] = r.Box
+		if r.Role == placement.Voter {
+			m.Conf.Voters = append(m.Conf.Voters, uint64(r.ID))
 		}
-		return nil
-	})
+	}
 	return m
 }
 
