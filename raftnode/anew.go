@@ -90,15 +90,13 @@ func (n *Node) logGone(g *group) {
 
 // begunAnew starts a replica in its new place; on the loop.
 func (n *Node) begunAnew(rep *replica, p place) {
-	if rep.in() != logless {
-		return // it has a place already
-	}
-	if err := disk.InOrder(n.anewSteps(rep, p)); err != nil {
-		n.trouble(rep.Shard, err)
-		return
-	}
-	n.hasPlace(rep, p)
-	n.replaceReplica(rep, p.id)
+	n.endReplica(rep, exit{as: p.id, steps: func() error {
+		err := disk.InOrder(n.anewSteps(rep, p))
+		if err == nil {
+			n.hasPlace(rep, p)
+		}
+		return err
+	}})
 }
 
 func (n *Node) hasPlace(rep *replica, p place) {

@@ -3,12 +3,8 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
-	"redhen/provision/statedir"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 )
@@ -82,36 +78,7 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 // finishEra brings the replica to its end. Up to the last step nothing is changed on disk that the next start
 // would not do again; on the loop.
 func (n *Node) finishEra(rep *replica) {
-	if n.groupOf(rep) == nil && rep.in() != logless {
-		return
-	}
-	n.endGroup(rep)
-	n.endWork(rep, func() error { return n.lastWords(rep, rep.ID) }, func(err error) {
-		if n.replica(rep.Shard) != rep {
-			return // its space was removed meanwhile
-		}
-		if err != nil { // the disk is full, perhaps
-			n.tryAgain(rep, err)
-			return
-		}
-		if err := n.putAside(rep); err != nil {
-			n.stopWith(fmt.Errorf("put the old era of shard %s aside: %w", rep.Shard, err))
-		}
-	})
-}
-
-// tryAgain has a replica go on that could not be brought to its end, after a while: then that is tried
-// again. Readers here miss nothing meanwhile. On the loop.
-func (n *Node) tryAgain(rep *replica, why error) {
-	n.trouble(rep.Shard, why)
-	time.AfterFunc(debtRetry, func() {
-		n.mail.put(func() {
-			if err := rep.State.Close(); err != nil {
-				n.trouble(rep.Shard, err)
-			}
-			n.replaceReplica(rep, rep.ID)
-		})
-	})
+	n.endReplica(rep, exit{fate: retired, steps: func() error { return n.lastWords(rep, rep.ID) }})
 }
 
 // keepDifferences puts into the journal what the state of a replica has and theirs has not.
@@ -131,28 +98,4 @@ func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.
 			known[w.ID] = true
 		}
 	}
-}
-
-// putAside makes the state of a replica that has ended a branch, and has the circle's wish followed; on the loop.
-func (n *Node) putAside(rep *replica) error {
-	path := rep.BranchPath()
-	if err := errors.Join(n.folder.Use(rep.Shard, rep.ID), rep.State.Close()); err != nil {
-		return err
-	}
-	if err := errors.Join(onefile.Remove(rep.Path+statedir.DotSecond), onefile.Rename(rep.Path, path), onefile.Remove(rep.Path+statedir.DotLost)); err != nil {
-		return err
-	}
-	n.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
-	n.mu.Lock()
-	delete(n.replicas, rep.Shard)
-	n.mu.Unlock()
-	n.cfg.Log.Forget(rep.Shard)
-	rep.enter(ended)
-	n.spawn(func(context.Context) {
-		if err := n.openBranch(path); err != nil {
-			n.trouble(rep.Shard, err)
-		}
-	})
-	n.followCircle()
-	return nil
 }

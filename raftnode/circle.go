@@ -185,26 +185,7 @@ func (n *Node) giveUp(g *group) {
 			return
 		}
 	}
-	n.endReplica(g.rep)
-}
-
-// endReplica forgets a replica and its log, and has its applier remove the state.
-func (n *Node) endReplica(rep *replica) {
-	n.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
-	n.endGroup(rep)
-	n.mu.Lock()
-	delete(n.replicas, rep.Shard)
-	n.mu.Unlock()
-	n.cfg.Log.Forget(rep.Shard)
-	rep.work.put(func() {
-		if err := rep.State.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.Shard, "err", err)
-		}
-		if err := rep.Remove(); err != nil {
-			n.log.Warn("remove state", "shard", rep.Shard, "err", err)
-		}
-	})
-	rep.enter(ended)
+	n.endReplica(g.rep, exit{fate: removed})
 }
 
 // dropGivenUp removes the states of replicas that were given up, and that another one has followed already: the

@@ -104,8 +104,8 @@ func (n *Node) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
 func (n *Node) dropReplica(shard ident.ShardID) (held bool) {
 	delete(n.unbegun, shard)
 	rep := n.replica(shard)
-	if rep != nil && rep.in() != ending && rep.in() != ended {
-		n.endReplica(rep)
+	if rep != nil {
+		n.endReplica(rep, exit{fate: removed})
 	}
 	return rep != nil
 }

@@ -15,7 +15,6 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
-	"redhen/raftnode/raftlog"
 )
 
 // A shard that lost most of its voters for good begins a new era: one replica that is
@@ -68,33 +67,7 @@ func (n *Node) beginEra(g *group, note eraNote, then func(error)) {
 		return
 	}
 	n.log.Info("era begins", "shard", g.shard, "era", note.Era, "replica", note.New)
-	n.moveTo(g, note.New, func(rep *replica) error { return n.carryOver(rep.Replica, note) }, then)
-}
-
-// moveTo ends a group, moves its replica to another number, and begins anew with it;
-// on the loop. What the group gave to the log and to the applier comes first.
-func (n *Node) moveTo(g *group, id ident.ReplicaID, steps func(*replica) error, then func(error)) {
-	rep := g.rep
-	n.endGroup(rep)
-	n.endWork(rep, func() error { return steps(rep) }, func(err error) {
-		if err != nil { // the replica may be closed by now
-			n.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, id, err))
-		} else {
-			n.replaceReplica(rep, id)
-		}
-		then(err)
-	})
-}
-
-// endWork does the last work of a replica whose group has ended, behind all that the group gave to the log and to
-// the applier; then is called on the loop.
-func (n *Node) endWork(rep *replica, last func() error, then func(error)) {
-	n.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
-		rep.work.put(func() {
-			err := last()
-			n.mail.put(func() { then(err) })
-		})
-	}})
+	n.endReplica(g.rep, exit{as: note.New, steps: func() error { return n.carryOver(g.rep.Replica, note) }, fatal: true, then: then})
 }
 
 // resumeEra goes on with what a power cut ended, before the replica is opened. It

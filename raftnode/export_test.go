@@ -128,16 +128,7 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err := onefile.Replace(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
-	stopped := make(chan struct{})
-	n.mail.put(func() {
-		delete(n.groups, g.shard)
-		close(stopped)
-	})
-	<-stopped
-	all := n.eraSteps(g.rep.Replica, note)
-	done := make(chan error, 1)
-	g.rep.work.put(func() { done <- disk.InOrder(all[:min(steps, len(all))]) })
-	return len(all), <-done
+	return n.interrupt(ctx, g.rep, n.eraSteps(g.rep.Replica, note), steps)
 }
 
 // InterruptHome does so many steps of coming home and leaves it there, as a power cut would. It returns how many there are.
@@ -145,17 +136,8 @@ func (n *Node) InterruptHome(ctx context.Context, id ident.ReplicaID, boxes []id
 	if err := n.fetchCopy(ctx, ident.CircleShard, boxes, id); err != nil {
 		return 0, err
 	}
-	stopped := make(chan *group)
-	n.mail.put(func() {
-		g := n.groups[ident.CircleShard]
-		delete(n.groups, ident.CircleShard)
-		stopped <- g
-	})
-	g := <-stopped
-	all := n.homeSteps(g.rep, id)
-	done := make(chan error, 1)
-	g.rep.work.put(func() { done <- disk.InOrder(all[:min(steps, len(all))]) })
-	return len(all), <-done
+	rep := n.replica(ident.CircleShard)
+	return n.interrupt(ctx, rep, n.homeSteps(rep, id), steps)
 }
 
 // StatePath is where a box keeps the state of a replica.
@@ -215,10 +197,16 @@ func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ide
 	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.state); err != nil {
 		return 0, err
 	}
-	all, done := n.sideSteps(rep, p), make(chan error, 1)
-	n.mail.put(func() {
-		n.endGroup(rep)
-		n.endWork(rep, func() error { return disk.InOrder(all[:min(steps, len(all))]) }, func(err error) { done <- err })
+	return n.interrupt(ctx, rep, n.sideSteps(rep, p), steps)
+}
+
+// interrupt ends a replica, which gets no further than so many of the steps until the box ends.
+func (n *Node) interrupt(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
+	return len(all), await(ctx, n.mail, func(done func(error)) {
+		n.endReplica(rep, exit{steps: func() error {
+			done(disk.InOrder(all[:min(steps, len(all))]))
+			<-n.life.Done()
+			return nil
+		}})
 	})
-	return len(all), <-done
 }

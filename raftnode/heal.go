@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,10 +11,8 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/raftlog"
 )
 
 // Why a replica does not take part, while it is being healed.
@@ -27,9 +24,6 @@ var (
 	// replicas promised. They begin anew with what other houses know (anew.go).
 	ErrLogLost = errors.New("the raft log is damaged")
 )
-
-// errUnhealed marks the trouble of a step that is tried again: the disk may be full.
-var errUnhealed = errors.New("not healed yet")
 
 // serviceState is the service by which a box asks another for a shard's state.
 const serviceState = "redhen/state/1"
@@ -103,76 +97,11 @@ func (r *replica) offerState(atLeast uint64) stateReply {
 	return reply
 }
 
-// reopen begins a replica anew whose state was found to be damaged while it ran; on the loop.
+// reopen has a replica opened again whose state or log was found to be damaged, or may be restored by now; on the loop.
 func (n *Node) reopen(rep *replica) {
-	if n.groupOf(rep) == nil && rep.in() != stateless {
-		return
+	if rep.in() != logless { // that one waits for a number, whatever else is wrong
+		n.endReplica(rep, exit{})
 	}
-	n.endGroup(rep)
-	rep.work.put(func() {
-		if err := rep.State.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.Shard, "err", err)
-		}
-		// What the old group gave to the log comes before what the new one reads of it.
-		n.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
-			n.mail.put(func() { n.openLater(rep, rep.ID, 0) })
-		}})
-	})
-}
-
-// openLater is replaceReplica beside the loop, for to restore a state may take minutes, and as often as it takes.
-func (n *Node) openLater(rep *replica, id ident.ReplicaID, after time.Duration) {
-	n.spawn(func(ctx context.Context) {
-		pause(ctx, after)
-		for rep.Shard != ident.CircleShard && ctx.Err() == nil && errors.Is(n.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
-			pause(ctx, retryMin) // a space is restored with the circle's records
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		fresh, err := openReplica(n, rep.Shard, id)
-		taken := make(chan struct{})
-		n.mail.put(func() {
-			n.follow(rep, id, fresh, err)
-			close(taken)
-		})
-		select {
-		case <-taken:
-		case <-ctx.Done():
-			if fresh != nil {
-				fresh.State.Close() // the loop has ended
-			}
-		}
-	})
-}
-
-// replaceReplica puts a freshly opened replica in the place of rep; on the loop.
-func (n *Node) replaceReplica(rep *replica, id ident.ReplicaID) {
-	rep.enter(ended)
-	fresh, err := openReplica(n, rep.Shard, id)
-	n.follow(rep, id, fresh, err)
-}
-
-// follow has rep followed by what openReplica returned; on the loop.
-func (n *Node) follow(rep *replica, id ident.ReplicaID, fresh *replica, err error) {
-	rep.enter(ended)
-	if err != nil {
-		n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
-		n.openLater(rep, id, restoreRetry)
-		return
-	}
-	n.mu.Lock()
-	n.replicas[rep.Shard] = fresh
-	n.mu.Unlock()
-	if err := n.startGroup(fresh); err != nil {
-		n.trouble(rep.Shard, err)
-		return
-	}
-	n.overcome(rep.Shard, errUnhealed)
-	n.overcome(rep.Shard, kv.ErrDamaged)
-	n.overcome(rep.Shard, kv.ErrClosed)
-	rep.changed()
-	n.followCircle() // what it said of the shard meanwhile was not done
 }
 
 // rebuild fetches the state of a replica whose own was damaged. Its log and its
@@ -240,22 +169,17 @@ func (n *Node) keepersOf(shard ident.ShardID) []ident.BoxID {
 
 // rebuilt goes on with a fetched state; on the loop.
 func (n *Node) rebuilt(rep *replica, path string, index uint64) {
-	if n.replica(rep.Shard) != rep {
-		return // its space was removed meanwhile
-	}
-	err := disk.InOrder([]func() error{
-		func() error { return n.keepLogged(rep, path) },
-		func() error { return rep.Install(path, index) },
-	})
-	if err = errors.Join(err, rep.State.Close()); err != nil {
-		n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
-		n.endGroup(rep)
-		n.openLater(rep, rep.ID, restoreRetry)
-		return
-	}
-	n.log.Info("state fetched again", "shard", rep.Shard, "index", index)
-	n.mended(rep.Shard, mends{states: 1})
-	n.replaceReplica(rep, rep.ID)
+	n.endReplica(rep, exit{retryAfter: restoreRetry, steps: func() error {
+		err := n.keepLogged(rep, path)
+		if err == nil {
+			err = rep.Install(path, index)
+		}
+		if err == nil {
+			n.log.Info("state fetched again", "shard", rep.Shard, "index", index)
+			n.mended(rep.Shard, mends{states: 1})
+		}
+		return err
+	}})
 }
 
 // keepLogged puts into the journal what the log here has and the state that was fetched has not decided: it is of

@@ -56,17 +56,15 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 // changeSides puts the state that was fetched in the place of the one here; on the loop. A power cut before the note
 // leaves the replica as it was, one after it without its log.
 func (n *Node) changeSides(rep *replica, p place) {
-	n.endGroup(rep)
-	n.endWork(rep, func() error { return disk.InOrder(n.sideSteps(rep, p)) }, func(err error) {
-		if err != nil { // the disk is full, perhaps
-			n.tryAgain(rep, err)
-			return
+	n.endReplica(rep, exit{steps: func() error {
+		err := disk.InOrder(n.sideSteps(rep, p))
+		if err == nil {
+			n.log.Info("goes on with the state of the others", "shard", rep.Shard)
+			n.trouble(rep.Shard, nil)
+			n.mended(rep.Shard, mends{partings: 1})
 		}
-		n.log.Info("goes on with the state of the others", "shard", rep.Shard)
-		n.trouble(rep.Shard, nil)
-		n.mended(rep.Shard, mends{partings: 1})
-		n.replaceReplica(rep, rep.ID)
-	})
+		return err
+	}})
 }
 
 func (n *Node) sideSteps(rep *replica, p place) []func() error {

@@ -25,8 +25,8 @@ const (
 func (p phase) Next() []phase {
 	return map[phase][]phase{
 		opened:    {stateless, logless, running},
-		stateless: {logless, ending, ended},
-		logless:   {ending, ended},
+		stateless: {ending},
+		logless:   {ending},
 		running:   {stopped, ending},
 		stopped:   {ending},
 		ending:    {ended},
@@ -109,13 +109,4 @@ func (r *replica) enter(p phase) {
 	case ended:
 		r.end()
 	}
-}
-
-// endGroup takes its group from a replica, and sees to it that an applier is there for the last work; on the loop.
-func (n *Node) endGroup(rep *replica) {
-	if rep.in().waits() {
-		n.spawn(rep.run)
-	}
-	delete(n.groups, rep.Shard)
-	rep.enter(ending)
 }

@@ -51,27 +51,19 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 		then(err)
 		return
 	}
-	g, rep := n.groups[ident.CircleShard], n.replica(ident.CircleShard)
-	steps := func(rep *replica) error { return disk.InOrder(n.homeSteps(rep, id)) }
-	moved := func(err error) {
+	rep := n.replica(ident.CircleShard)
+	if rep.in() == stateless {
+		then(errors.New("the records of the circle are being healed"))
+		return
+	}
+	steps := func() error { return disk.InOrder(n.homeSteps(rep, id)) }
+	n.endReplica(rep, exit{as: id, steps: steps, fatal: rep.in() != logless, then: func(err error) {
 		if err == nil {
 			n.log.Info("back in the circle", "replica", id)
 			err = n.openBranch(rep.BranchPath())
 		}
 		then(err)
-	}
-	switch {
-	case g != nil:
-		n.moveTo(g, id, steps, moved)
-	case rep.in() == logless:
-		err := steps(rep)
-		if err == nil {
-			n.replaceReplica(rep, id)
-		}
-		moved(err)
-	default:
-		then(errors.New("the records of the circle are being healed"))
-	}
+	}})
 }
 
 // homeSteps put the others' records in the place of those here, under a new number. After a power cut between two of

@@ -128,6 +128,14 @@ func (r *Replica) BranchPath() string {
 	return strings.TrimSuffix(r.Path, statedir.DotDB) + statedir.DotBranch
 }
 
+// Retire closes the state, and makes it a branch.
+func (r *Replica) Retire() error {
+	if err := errors.Join(r.folder.Use(r.Shard, r.ID), r.State.Close()); err != nil {
+		return err
+	}
+	return errors.Join(onefile.Remove(r.secondPath()), onefile.Rename(r.Path, r.BranchPath()), onefile.Remove(r.lostPath()))
+}
+
 // Remove removes a closed state with its notes.
 func (r *Replica) Remove() error {
 	files, err := statedir.Glob(r.Path + "*")
