@@ -46,6 +46,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/raftlog"
+	"redhen/raftnode/recovery"
 	"redhen/raftnode/transport"
 	"redhen/raftnode/vfs"
 )
@@ -143,7 +144,7 @@ type Appliance struct {
 	claimCode string // for a fresh box, a gift, and a forgotten password
 	seen      bool   // its screen has a display, as far as is known
 
-	remains   raftnode.Remains // of a circle, at the start
+	remains   recovery.Remains // of a circle, at the start
 	keys      boxkey.Copies    // as they were found
 	keyMended bool
 	keyless   bool                         // it does nothing but show its files
@@ -314,7 +315,7 @@ func (a *Appliance) openPeople() (err error) {
 	a.circle, err = circle.New(circle.Config{
 		Key: a.key, Dir: a.cfg.Dir, Node: a.node, Host: a.host,
 		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status, Program: a.program(),
-		Belonged: a.remains == raftnode.OfCircle, Last: a.plate.Load().members(), Now: a.node.Date,
+		Belonged: a.remains == recovery.OfCircle, Last: a.plate.Load().members(), Now: a.node.Date,
 	})
 	if err != nil {
 		return err

@@ -15,28 +15,28 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
-	"redhen/raftnode"
+	"redhen/raftnode/recovery"
 )
 
 // openIdentity finds out which box this is, and whether it was in a circle. It is a new one only
 // when nothing on its disk says otherwise.
 func (a *Appliance) openIdentity() (err error) {
-	if a.remains, err = raftnode.RemainsIn(a.cfg.Dir, a.raftLog, a.chunks); err != nil {
+	if a.remains, err = recovery.RemainsIn(a.cfg.Dir, a.raftLog, a.chunks); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(filepath.Join(a.cfg.Dir, statedir.Members)); err == nil && a.remains != raftnode.OfJoining {
-		a.remains = raftnode.OfCircle
+	if _, err := os.Lstat(filepath.Join(a.cfg.Dir, statedir.Members)); err == nil && a.remains != recovery.OfJoining {
+		a.remains = recovery.OfCircle
 	}
 	a.keys = boxkey.Read(a.cfg.Dir)
 	// mutant: make a new key beside old data
-	if a.remains == raftnode.OfNothing || a.remains == raftnode.OfFounding {
+	if a.remains == recovery.OfNothing || a.remains == recovery.OfFounding {
 		err = a.freshKey()
 	} else {
 		err = a.findKey()
 	}
 	if p := readPlate(a.cfg.Dir); err == nil && p.Box == a.id {
 		a.plate.Store(&p)
-		a.remains = raftnode.OfCircle
+		a.remains = recovery.OfCircle
 	}
 	return err
 }
@@ -50,7 +50,7 @@ func (a *Appliance) freshKey() (err error) {
 }
 
 func (a *Appliance) findKey() (err error) {
-	a.key, err = a.keys.Find(raftnode.Owners(a.cfg.Dir), a.knownBoxes(), addrbook.Boxes(a.cfg.Dir))
+	a.key, err = a.keys.Find(recovery.Owners(a.cfg.Dir), a.knownBoxes(), addrbook.Boxes(a.cfg.Dir))
 	if errors.Is(err, boxkey.ErrLost) {
 		return a.withoutKey(err)
 	}
@@ -70,7 +70,7 @@ func (a *Appliance) findKey() (err error) {
 // withoutKey has the box show what it holds under its old name. The key that it draws for that signs
 // the sessions of this run; it is never stored, and no other box sees it.
 func (a *Appliance) withoutKey(lost error) (err error) {
-	for owner := range raftnode.Owners(a.cfg.Dir) {
+	for owner := range recovery.Owners(a.cfg.Dir) {
 		a.log.Error("box only shows its files", "err", lost)
 		a.id, a.keyless = owner, true
 		a.key, err = ident.NewKey(nil)

@@ -32,7 +32,7 @@ func strangers() map[string][]string {
 func fences() map[string][]string {
 	return map[string][]string{
 		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2ptest", "provision/pair", "provision/rendezvous", "raftnode/transport"},
-		"go.etcd.io/raft/":            {"raftnode", "raftnode/disk", "raftnode/entry", "raftnode/member", "raftnode/raftlog", "raftnode/transport", "raftnode/raftnodetest"},
+		"go.etcd.io/raft/":            {"raftnode", "raftnode/disk", "raftnode/entry", "raftnode/member", "raftnode/raftlog", "raftnode/recovery", "raftnode/transport", "raftnode/raftnodetest"},
 		"go.etcd.io/bbolt":            {"raftnode/kv", "raftnode/journal"},
 		"github.com/mdlayher/":        {"board", "board/", "images/wifilab/street"},
 		"github.com/vishvananda/":     {"board", "board/"},

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode"
+	"redhen/raftnode/recovery"
 )
 
 // mendNotes puts the notes right that have gone bad, before anybody reads them.
@@ -57,7 +57,7 @@ func meantAnew(dir string) bool {
 	if nameless := string(note) == anewText; nameless || !begun {
 		return nameless
 	}
-	for owner := range raftnode.Owners(dir) {
+	for owner := range recovery.Owners(dir) {
 		return bytes.Equal(note, anewNote(owner))
 	}
 	return bytes.HasSuffix(note, []byte(anewText))

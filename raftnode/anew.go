@@ -12,32 +12,25 @@ import (
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
 	"redhen/raftnode/placement"
+	"redhen/raftnode/recovery"
 )
 
 // A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
 // said it had. Where the others decide without it, it begins anew under another number. Where they
 // cannot, it is one of two voters at most, and then its promises are known all the same (vouch.go).
 
-// place is what a replica whose log was lost begins anew with.
-type place struct {
-	id    ident.ReplicaID // its old number, or a new one
-	term  uint64          // up to which it takes part in nothing; zero: that of its state
-	state string          // a file that takes the place of its state; empty: the state stays
-	alone bool            // nobody else had more: a part of what the log said may be lost
-}
-
 // beginAnew finds a place for a replica whose log was lost. What the log
 // alone knew of this box's own writes is put into the journal first.
 func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
-		err := n.keepOwn(rep.Shard)
-		var p place
+		err := n.recovery.KeepOwn(rep.Shard)
+		var p recovery.Place
 		if err == nil {
 			p, err = n.findPlace(ctx, rep)
 		}
 		if errors.Is(err, errNotNeeded) {
-			p = place{}
-			if p.id, err = n.newNumber(ctx, rep); err == nil {
+			p = recovery.Place{}
+			if p.ID, err = n.newNumber(ctx, rep); err == nil {
 				err = n.seeNewest(ctx, rep.Shard)
 			}
 		}
@@ -53,14 +46,6 @@ func (n *Node) beginAnew(ctx context.Context, rep *replica) {
 		n.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
 		pause(ctx, debtRetry)
 	}
-}
-
-// keepOwn puts into the journal what this box wrote and is not settled.
-func (n *Node) keepOwn(shard ident.ShardID) error {
-	if shard == ident.CircleShard {
-		return nil
-	}
-	return n.Space(shard).out.KeepAll()
 }
 
 // seeNewest asks another box for all that is decided by now. What readers here have seen before may
@@ -89,9 +74,9 @@ func (n *Node) logGone(g *group) {
 }
 
 // begunAnew starts a replica in its new place; on the loop.
-func (n *Node) begunAnew(rep *replica, p place) {
-	n.endReplica(rep, exit{as: p.id, steps: func() error {
-		err := disk.InOrder(n.anewSteps(rep, p))
+func (n *Node) begunAnew(rep *replica, p recovery.Place) {
+	n.endReplica(rep, exit{as: p.ID, steps: func() error {
+		err := disk.InOrder(n.recovery.RenumberSteps(rep.Replica, p))
 		if err == nil {
 			n.hasPlace(rep, p)
 		}
@@ -99,21 +84,13 @@ func (n *Node) begunAnew(rep *replica, p place) {
 	}})
 }
 
-func (n *Node) hasPlace(rep *replica, p place) {
-	n.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.id, "alone", p.alone)
+func (n *Node) hasPlace(rep *replica, p recovery.Place) {
+	n.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.Alone)
 	m := mends{logs: 1}
-	if p.alone {
+	if p.Alone {
 		m.salvaged = 1
 	}
 	n.mended(rep.Shard, m)
-}
-
-// anewSteps can be done again after any of them.
-func (n *Node) anewSteps(r *replica, p place) (steps []func() error) {
-	if p.state != "" {
-		steps = append(steps, func() error { return r.State.Replace(p.state) })
-	}
-	return append(steps, r.Renumber(p.id, p.term)...)
 }
 
 // later returns a term that nobody can have reached who has heard of none above the given one.
@@ -129,7 +106,7 @@ var (
 // one: it may have what nobody else has, and would be taken for theirs. That of the circle's shard waits until it is let in (Rejoin).
 func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
 	p, err := n.askPlacement(ctx, rep.Shard)
-	switch here := numberOf(p, n.cfg.Box); {
+	switch here := p.NumberAt(n.cfg.Box); {
 	case err != nil:
 		return 0, err
 	case rep.Shard != ident.CircleShard && rep.isBefore(p.Era):

@@ -59,7 +59,7 @@ func (n *Node) placedEra(shard ident.ShardID) uint64 {
 func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 	err := n.fetchCopy(ctx, rep.Shard, n.holders(rep.Shard), 0)
 	if err == nil {
-		err = n.withTheirs(rep.Shard, func(theirs *kv.Store) error {
+		err = n.recovery.WithPeerCopy(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
 				m, err := member.Read(r)
 				if err == nil && m.Era <= rep.Members().Era {
@@ -78,24 +78,5 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 // finishEra brings the replica to its end. Up to the last step nothing is changed on disk that the next start
 // would not do again; on the loop.
 func (n *Node) finishEra(rep *replica) {
-	n.endReplica(rep, exit{fate: retired, steps: func() error { return n.lastWords(rep, rep.ID) }})
-}
-
-// keepDifferences puts into the journal what the state of a replica has and theirs has not.
-func (n *Node) keepDifferences(rep *replica, branch ident.ReplicaID, theirs *kv.Store) error {
-	s := n.Space(rep.Shard)
-	hand := n.hand(branch, n.namesHere())
-	known := s.out.IDs() // and what is brought now: it may be decided before all is compared
-	for {
-		ws, err := n.differences(rep.State, theirs, hand, known)
-		if err != nil || len(ws) == 0 {
-			return err
-		}
-		if err := s.keepBranch(ws); err != nil {
-			return err
-		}
-		for _, w := range ws {
-			known[w.ID] = true
-		}
-	}
+	n.endReplica(rep, exit{fate: retired, steps: func() error { return n.recovery.Finish(rep.Replica, rep.ID) }})
 }

@@ -12,7 +12,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
@@ -24,11 +23,7 @@ import (
 // What was put aside is compared with what the others have, and brought home as writes and commands, until they have
 // all of it.
 
-const (
-	branchEvery  = 2 * time.Second
-	branchWrites = 1024    // that are brought at once
-	branchBytes  = 8 << 20 // of small files in them
-)
+const branchEvery = 2 * time.Second
 
 // branch is a state that was put aside and is not home yet.
 type branch struct {
@@ -140,7 +135,7 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 	case n.removed(b.shard):
 		return true, nil
 	case rep != nil && rep.failure() == nil && rep.Applied() > 0:
-		return n.compare(b, rep.State)
+		return n.recovery.Compare(b.shard, b.id, b.state, rep.State)
 	case rep != nil || n.placedHere(b.shard):
 		return false, errNoReplica
 	case n.now().Before(b.next) || len(n.Space(b.shard).out.IDs()) > 0:
@@ -150,39 +145,17 @@ func (n *Node) bringHome(ctx context.Context, b *branch) (done bool, err error) 
 	if err := n.fetchCopy(ctx, b.shard, n.holders(b.shard), 0); err != nil {
 		return false, err
 	}
-	err = n.withTheirs(b.shard, func(theirs *kv.Store) (err error) {
-		done, err = n.compare(b, theirs)
+	err = n.recovery.WithPeerCopy(b.shard, func(theirs *kv.Store) (err error) {
+		done, err = n.recovery.Compare(b.shard, b.id, b.state, theirs)
 		return err
 	})
 	return done, err
 }
 
-// compare offers what a branch has and their state has not.
-func (n *Node) compare(b *branch, theirs *kv.Store) (done bool, err error) {
-	s := n.Space(b.shard)
-	hand := n.hand(b.id, n.namesHere())
-	ws, err := n.differences(b.state, theirs, hand, s.out.IDs())
-	if err == nil && len(ws) == 0 { // what was brought and is not decided still differs
-		ws, err = n.differences(b.state, theirs, hand, nil)
-		return err == nil && len(ws) == 0, err
-	}
-	if err != nil {
-		return false, err
-	}
-	return false, s.keepBranch(ws)
-}
-
 // placedHere reports whether this box is to hold a shard.
 func (n *Node) placedHere(shard ident.ShardID) bool {
 	p, _ := n.placement(shard)
-	return numberOf(p, n.cfg.Box) != 0
-}
-
-// keepBranch keeps writes of a branch and offers them.
-func (s *Space) keepBranch(ws []catalog.Write) error {
-	kept, err := s.out.Import(ws)
-	s.dispatch(kept...)
-	return err
+	return p.NumberAt(n.cfg.Box) != 0
 }
 
 // bringRecords brings home what the branch knows of people and spaces.

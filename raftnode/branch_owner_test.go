@@ -67,7 +67,7 @@ func TestWhatARemovedPersonWroteComesHome(t *testing.T) {
 		mustPut(t, ctx, a, yans, "song", pattern(100_004))
 		removePerson(t, ctx, a, yan)
 
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		together(t, ctx, c, space)

@@ -94,12 +94,12 @@ func TestGivingWayOutlivesAPowerCut(t *testing.T) {
 				a, cut := c.Box("a"), errors.New("the power is cut")
 				a.Before = func(cfg raftnode.Config) (err error) {
 					a.Before = nil
-					if all, err = raftnode.InterruptWay(cfg, steps); err != nil {
+					if all, err = raftnode.InterruptMerge(cfg, steps); err != nil {
 						t.Error(err)
 					}
 					return cut
 				}
-				if err := c.GiveWay(ctx, "a"); !errors.Is(err, cut) {
+				if err := c.MergeInto(ctx, "a"); !errors.Is(err, cut) {
 					t.Fatal(err)
 				}
 				if err := a.Start(); err != nil {
@@ -127,7 +127,7 @@ func TestABranchKeepsItsChunks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		after, err := a.Node.NeededButByJournals(ctx)
@@ -157,7 +157,7 @@ func TestRecordsOfABranchComeHome(t *testing.T) {
 		}
 		until(t, ctx, "the new space is there", func() bool { return shardAt(t, ctx, a, made).Leads })
 		mustPut(t, ctx, a, made, "f", []byte("alone"))
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		together(t, ctx, c, space)
@@ -178,14 +178,14 @@ func TestRecordsOfABranchComeHome(t *testing.T) {
 func TestNobodyGivesWayToStrangers(t *testing.T) {
 	inTwoBranches(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
-		if err := a.Node.GiveWay(ctx, 77, []ident.BoxID{b.Key.BoxID()}); err == nil {
+		if err := a.Node.MergeInto(ctx, 77, []ident.BoxID{b.Key.BoxID()}); err == nil {
 			t.Error("given way without a place")
 		}
 		time.Sleep(time.Second)
 		if a.Ended() != nil || !shardAt(t, ctx, a, space).Leads {
 			t.Error("it went on all the same")
 		}
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		together(t, ctx, c, space)
@@ -210,7 +210,7 @@ func TestADamagedStateGivesWay(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if err := c.GiveWay(ctx, "a"); err != nil {
+				if err := c.MergeInto(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
 				if aside := a.Node.Damaged(); when == "before" && len(aside) > 0 {
@@ -241,7 +241,7 @@ func TestADamagedBranchIsToldOf(t *testing.T) {
 	inTwoBranches(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
 		time.Sleep(3 * time.Second) // the other side has its space in the new era, to compare with
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		a.Crash()

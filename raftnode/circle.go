@@ -18,6 +18,7 @@ import (
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
+	"redhen/raftnode/recovery"
 )
 
 // ErrNoCircle says that this box belongs to no circle yet.
@@ -80,8 +81,8 @@ func (n *Node) News() <-chan struct{} {
 // Found begins a circle of this one box with the founding command, whose ID, By
 // and Time are set here. It fails when the box is in a circle already.
 func (n *Node) Found(ctx context.Context, found directory.Found) error {
-	first := member.Only(founder, n.cfg.Box, 0)
-	if err := n.begin(ctx, ident.CircleShard, founder, &first); err != nil && !n.isFounding() {
+	first := member.Only(recovery.Founder, n.cfg.Box, 0)
+	if err := n.begin(ctx, ident.CircleShard, recovery.Founder, &first); err != nil && !n.isFounding() {
 		return err
 	}
 	out, err := n.Command(ctx, directory.Command{Found: &found})
@@ -179,30 +180,11 @@ func (n *Node) giveUp(g *group) {
 		n.trouble(g.shard, err)
 		return
 	}
-	if g.shard != ident.CircleShard {
-		if err := n.Space(g.shard).out.KeepAll(); err != nil {
-			n.trouble(g.shard, err)
-			return
-		}
+	if err := n.recovery.KeepOwn(g.shard); err != nil {
+		n.trouble(g.shard, err)
+		return
 	}
 	n.endReplica(g.rep, exit{fate: removed})
-}
-
-// dropGivenUp removes the states of replicas that were given up, and that another one has followed already: the
-// power went before they were gone.
-func (n *Node) dropGivenUp() error {
-	states, err := n.folder.Find(statedir.DotDB)
-	last := map[ident.ShardID]ident.ReplicaID{}
-	for _, s := range states {
-		last[s.Shard] = max(last[s.Shard], s.ID)
-	}
-	for _, s := range states {
-		if s.ID < last[s.Shard] {
-			n.log.Info("replica given up earlier", "shard", s.Shard, "replica", s.ID)
-			err = errors.Join(err, s.Remove())
-		}
-	}
-	return err
 }
 
 func (n *Node) replica(shard ident.ShardID) *replica {
@@ -280,7 +262,7 @@ func (n *Node) followPlacement(shard ident.ShardID, p directory.Placement, first
 	}
 	if g != nil && mine != nil && mine.ID == p.Begins && g.id != mine.ID && p.Era > g.mem.Era {
 		if shard != ident.CircleShard { // that one began its era before the directory could say so
-			n.beginEra(g, eraNote{Old: g.id, New: mine.ID, Era: p.Era}, func(error) {})
+			n.beginEra(g, recovery.Era{Old: g.id, New: mine.ID, Era: p.Era}, func(error) {})
 		}
 		return
 	}
@@ -428,7 +410,7 @@ func (n *Node) holdsAlone(shard ident.ShardID, m member.Set) (alone bool) {
 	boxes := slices.AppendSeq(n.holders(shard), maps.Values(m.Boxes))
 	err := n.Directory(func(v directory.View) error {
 		p, _ := v.Placement(shard)
-		alone = numberOf(p, n.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != n.cfg.Box && v.Roster().Active(b) })
+		alone = p.NumberAt(n.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != n.cfg.Box && v.Roster().Active(b) })
 		return nil
 	})
 	return alone && err == nil
@@ -450,4 +432,17 @@ func (n *Node) placement(shard ident.ShardID) (p directory.Placement, ok bool) {
 		return nil
 	})
 	return p, ok
+}
+
+// isFounding reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
+func (n *Node) isFounding() (is bool) {
+	rep := n.replica(ident.CircleShard)
+	if n.cfg.Remains == recovery.OfCircle || rep == nil || rep.ID != recovery.Founder || !rep.VotesAlone() {
+		return false
+	}
+	err := n.Directory(func(v directory.View) error {
+		is = v.Roster() == nil
+		return nil
+	})
+	return is && err == nil
 }

@@ -87,7 +87,7 @@ func TestNoBranchBringsARemovedSpaceBack(t *testing.T) {
 		allDone(t, err)
 		mustCommand(t, ctx, a, directory.Command{SetMember: &directory.SetMember{Space: album, Account: b.Account, May: directory.Add}})
 		endAndRemove(t, ctx, b, space)
-		allDone(t, c.GiveWay(ctx, "a"))
+		allDone(t, c.MergeInto(ctx, "a"))
 		until(t, ctx, "a has nothing of it", func() bool { return len(branchesAt(t, a))+len(a.Node.FilesOf(space)) == 0 })
 		if s := recordOf(t, b, album); s.May(b.Account) != directory.Add || recordOf(t, b, space).ID != 0 {
 			t.Errorf("the album: %+v; the removed space: %+v", s, recordOf(t, b, space))
@@ -101,7 +101,7 @@ func TestASpaceThatOnlyABranchRemovedIsHeldAgain(t *testing.T) {
 		a := c.Box("a")
 		endAndRemove(t, ctx, a, space)
 		time.Sleep(10 * time.Second)
-		allDone(t, c.GiveWay(ctx, "a"))
+		allDone(t, c.MergeInto(ctx, "a"))
 		waitVoters(t, ctx, c, space, 2)
 		until(t, ctx, "it is ended", func() bool { return recordOf(t, a, space).Ended != 0 })
 		mustGet(t, ctx, a, space, "both", []byte("of b"))

@@ -18,6 +18,7 @@ import (
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
+	"redhen/raftnode/recovery"
 )
 
 // ProposeRaw has the leader here propose an entry of any kind and body.
@@ -121,14 +122,14 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err != nil {
 		return 0, err
 	}
-	note, _, err := n.rehearse(g.rep, sign)
+	note, _, err := n.recovery.Rehearse(g.rep.Replica, sign)
 	if err != nil {
 		return 0, err
 	}
 	if err := onefile.Replace(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
-	return n.interrupt(ctx, g.rep, n.eraSteps(g.rep.Replica, note), steps)
+	return n.interrupt(ctx, g.rep, n.recovery.EraSteps(g.rep.Replica, note), steps)
 }
 
 // InterruptHome does so many steps of coming home and leaves it there, as a power cut would. It returns how many there are.
@@ -137,7 +138,7 @@ func (n *Node) InterruptHome(ctx context.Context, id ident.ReplicaID, boxes []id
 		return 0, err
 	}
 	rep := n.replica(ident.CircleShard)
-	return n.interrupt(ctx, rep, n.homeSteps(rep, id), steps)
+	return n.interrupt(ctx, rep, n.recovery.RejoinSteps(rep.Replica, id), steps)
 }
 
 // StatePath is where a box keeps the state of a replica.
@@ -150,7 +151,7 @@ func folderIn(dir string) *disk.Folder { return &disk.Folder{Dir: filepath.Join(
 // ForgetNames has the disk of a box that is down forget the last changes of names of a takeover: the state has its old
 // number again, and the note stands.
 func ForgetNames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
-	note := eraNote{Old: old, New: now, Era: era}
+	note := recovery.Era{Old: old, New: now, Era: era}
 	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), onefile.Replace(folderIn(dir).ShardPath(shard, statedir.DotEra), wire.MustMarshal(note)))
 }
 
@@ -163,9 +164,9 @@ func (n *Node) Vouches(ctx context.Context, shard ident.ShardID, from ident.BoxI
 	return r.Stand >= standPair && n.vouch(ctx, rep, from, q, r).Vouched
 }
 
-// InterruptWay does so many steps of giving way, as the box's next start would, and
+// InterruptMerge does so many steps of giving way, as the box's next start would, and
 // leaves it there. It returns how many there are.
-func InterruptWay(cfg Config, steps int) (int, error) {
+func InterruptMerge(cfg Config, steps int) (int, error) {
 	n, err := newNode(cfg)
 	if err != nil {
 		return 0, err
@@ -174,15 +175,7 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 	if err := n.openJournals(); err != nil {
 		return 0, err
 	}
-	b, err := onefile.Read(n.folder.Path(statedir.Way), maxWay)
-	var w way
-	if err == nil {
-		err = wire.Unmarshal(b, &w)
-	}
-	if err != nil {
-		return 0, err
-	}
-	all, err := n.waySteps(w)
+	all, err := n.recovery.MergeSteps()
 	if err == nil {
 		err = disk.InOrder(all[:min(steps, len(all))])
 	}
@@ -193,11 +186,11 @@ func InterruptWay(cfg Config, steps int) (int, error) {
 // InterruptSides does so many steps of going on with the state of another box, and leaves it there. It returns how many there are.
 func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
 	rep := n.replica(shard)
-	p := place{id: rep.ID, term: later(rep.LogEnd().Term), state: n.folder.ShardPath(shard, statedir.DotTheirs)}
-	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.state); err != nil {
+	p := recovery.Place{ID: rep.ID, Term: later(rep.LogEnd().Term), State: n.folder.ShardPath(shard, statedir.DotTheirs)}
+	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.State); err != nil {
 		return 0, err
 	}
-	return n.interrupt(ctx, rep, n.sideSteps(rep, p), steps)
+	return n.interrupt(ctx, rep, n.recovery.SideSteps(rep.Replica, p), steps)
 }
 
 // interrupt ends a replica, which gets no further than so many of the steps until the box ends.

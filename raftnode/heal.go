@@ -9,10 +9,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
 )
 
 // Why a replica does not take part, while it is being healed.
@@ -170,7 +168,7 @@ func (n *Node) keepersOf(shard ident.ShardID) []ident.BoxID {
 // rebuilt goes on with a fetched state; on the loop.
 func (n *Node) rebuilt(rep *replica, path string, index uint64) {
 	n.endReplica(rep, exit{retryAfter: restoreRetry, steps: func() error {
-		err := n.keepLogged(rep, path)
+		err := n.recovery.KeepLogged(rep.Replica, path)
 		if err == nil {
 			err = rep.Install(path, index)
 		}
@@ -180,29 +178,4 @@ func (n *Node) rebuilt(rep *replica, path string, index uint64) {
 		}
 		return err
 	}})
-}
-
-// keepLogged puts into the journal what the log here has and the state that was fetched has not decided: it is of
-// another era, perhaps, and the log is about to begin anew.
-func (n *Node) keepLogged(rep *replica, path string) error {
-	if rep.Shard == ident.CircleShard {
-		return nil
-	}
-	theirs, err := kv.Open(path)
-	if err != nil {
-		return err
-	}
-	defer theirs.Close()
-	if o, err := rep.Over(theirs); err != nil || o.LogGoesOn() {
-		return err
-	}
-	ws, err := n.logged(rep.Replica)
-	if err != nil {
-		return err
-	}
-	err = theirs.View(func(r kv.Reader) error {
-		ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return catalog.View{Reader: r}.Decided(w.ID) })
-		return nil
-	})
-	return errors.Join(err, n.keepReadable(rep.Shard, ws))
 }

@@ -15,7 +15,7 @@ import (
 
 // openJournals finds the journals on disk.
 func (n *Node) openJournals() error {
-	damaged, err := outbox.Load(n.journals, func(id ident.ShardID) *outbox.Outbox { return n.Space(id).out })
+	damaged, err := outbox.Load(n.journals, n.recovery.Outbox)
 	for _, j := range damaged {
 		d := DamagedJournal{Space: j.Space, File: j.File, Read: j.Read, Lost: j.Lost}
 		n.damaged = append(n.damaged, d)
@@ -63,7 +63,7 @@ func (n *Node) Damaged() []DamagedJournal {
 // journals before, or settled; the rest is lost with them.
 func (n *Node) GiveUpDamaged() error {
 	for _, d := range n.Damaged() {
-		if err := n.keepOwn(d.Space); err != nil {
+		if err := n.recovery.KeepOwn(d.Space); err != nil {
 			return fmt.Errorf("give up damaged journal: %w", err)
 		}
 		if err := n.removeDamaged(d); err != nil {

@@ -125,7 +125,7 @@ func TestAJournalOutlivesItsDirectory(t *testing.T) {
 // What only an old era has goes into the journal once, however soon the others decide it: else a box with much of it
 // would never come to an end.
 func TestAnOldEraIsWrittenOnce(t *testing.T) {
-	const all = 2*branchWrites + 1
+	const all = 2*1024 + 1 // more than is brought in two rounds
 	s, rep := waitingSpace(t, 0)
 	s.n.end() // nobody sends it; it is decided below
 	for i := range uint64(all) {
@@ -138,7 +138,7 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer theirs.Close()
+	theirs.Close()
 	decided, ended := 0, make(chan struct{})
 	decide := func() {
 		for _, p := range s.out.Writes() {
@@ -151,7 +151,7 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	}
 	go func() {
 		defer close(ended)
-		if err := s.n.keepDifferences(rep, 1, theirs); err != nil {
+		if err := s.n.recovery.Finish(rep.Replica, 1); err != nil {
 			t.Error(err)
 		}
 	}()

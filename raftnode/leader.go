@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/recovery"
 )
 
 // leaderOf returns the box that leads a shard as far as this box knows: from its
@@ -23,7 +24,7 @@ func (n *Node) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxID, 
 		return box, nil
 	}
 	holders := n.holders(shard)
-	if len(holders) == 0 && n.cfg.Remains == OfCircle {
+	if len(holders) == 0 && n.cfg.Remains == recovery.OfCircle {
 		holders = n.keepersOf(shard) // the placements may be what this box has lost
 	}
 	if len(holders) == 0 {

@@ -220,7 +220,7 @@ func TestABranchOfLevel2ComesHomeToLevel1(t *testing.T) {
 		f.put("a", "ılık", "1")
 		f.put("a", "ilik", "2")
 		f.c.Mesh.Heal()
-		until(f.T, f.ctx, "a gives way", func() bool { return f.c.GiveWay(f.ctx, "a") == nil })
+		until(f.T, f.ctx, "a gives way", func() bool { return f.c.MergeInto(f.ctx, "a") == nil })
 		until(f.T, f.ctx, "the branch is home", func() bool { return len(branchesAt(f.T, a)) == 0 })
 		f.put("a", "more", "3")
 		f.together()

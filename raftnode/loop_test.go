@@ -406,7 +406,7 @@ func TestAWriteOutlivesWhatItBuildsOn(t *testing.T) {
 			ID: catalog.WriteID{Box: n.cfg.Box, Inc: 2, Seq: 1}, After: []catalog.WriteID{lost},
 			Op: catalog.Op{Kind: catalog.Put, Node: catalog.NodeOf(lost), Base: lost, Name: "f", Content: &manifest.Content{Size: 1, Inline: []byte("x")}},
 		}
-		if err := s.keepBranch([]catalog.Write{w}); err != nil {
+		if err := n.recovery.Keep(7, []catalog.Write{w}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * orphanAfter)

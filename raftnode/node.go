@@ -30,6 +30,7 @@ import (
 	"redhen/raftnode/outbox"
 	"redhen/raftnode/peer"
 	"redhen/raftnode/raftlog"
+	"redhen/raftnode/recovery"
 	"redhen/raftnode/tally"
 	"redhen/raftnode/transport"
 	"redhen/raftnode/vfs"
@@ -46,8 +47,8 @@ type Config struct {
 
 	FS    vfs.FS        // where the journals are; nil: the operating system's
 	Known []ident.BoxID // boxes to ask when the directory here is damaged
-	// Remains is what the box has of a circle, by RemainsIn and by all else that its caller knows.
-	Remains Remains
+	// Remains is what the box has of a circle, by recovery.RemainsIn and by all else that its caller knows.
+	Remains recovery.Remains
 	// Salvaged reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
 	Salvaged     func() (raftlog.Entries, error)
 	Now          func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
@@ -104,6 +105,7 @@ type Node struct {
 	machine  directory.Machine
 	folder   *disk.Folder
 	journals outbox.Config
+	recovery recovery.Box
 	mail     *mail
 	peers    *peer.List
 	line     peer.Line
@@ -155,7 +157,7 @@ func Open(cfg Config) (*Node, error) {
 	if err := n.openAll(); err != nil {
 		n.end()
 		n.close()
-		return nil, err
+		return nil, fmt.Errorf("open node: %w", err)
 	}
 	n.openCare()
 	n.openCounts()
@@ -191,6 +193,11 @@ func newNode(cfg Config) (*Node, error) {
 	n.folder = &disk.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: knownCircle{n}, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{Directory: &n.machine, HouseOf: n.peers.HouseOf},
+	}
+	n.recovery = recovery.Box{
+		Folder: n.folder, HasBytes: n.hasBytes, Branched: n.openBranch,
+		Outbox: func(id ident.ShardID) *outbox.Outbox { return n.Space(id).out },
+		Send:   func(id ident.ShardID, ps []*outbox.Write) { n.Space(id).dispatch(ps...) },
 	}
 	n.journals = outbox.Config{Box: cfg.Box, Dir: cfg.Dir, FS: cfg.FS, Logger: cfg.Logger, Now: cfg.Now}
 	n.life, n.end = context.WithCancel(context.Background())
@@ -483,5 +490,29 @@ func (n *Node) close() {
 	n.mu.Unlock()
 	for _, s := range spaces {
 		s.close()
+	}
+}
+
+// openAll opens the replicas and the journals found on disk.
+func (n *Node) openAll() error {
+	return disk.InOrder([]func() error{
+		func() error { return vfs.OS{}.MkdirAll(n.folder.Dir) },
+		n.openJournals,
+		func() error {
+			return n.recovery.Start(n.cfg.Remains, func(r *disk.Replica, found disk.Condition) { n.replicas[r.Shard] = n.takeUp(r, found) })
+		},
+		n.openBranches,
+		n.openTails,
+	})
+}
+
+// Close closes a Node whose Run was never called; after Run it does nothing.
+func (n *Node) Close() {
+	select {
+	case <-n.started:
+	default:
+		n.end()
+		n.tasks.Wait()
+		n.close()
 	}
 }

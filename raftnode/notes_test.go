@@ -82,15 +82,15 @@ func TestGivingWayOutlivesItsNote(t *testing.T) {
 				a := c.Box("a")
 				a.Before = func(cfg raftnode.Config) (err error) {
 					a.Before = nil
-					all, err = raftnode.InterruptWay(cfg, steps)
+					all, err = raftnode.InterruptMerge(cfg, steps)
 					overwrite(t, a, []string{statedir.Way, "*" + statedir.DotTheirs}[steps%2], []byte("nonsense"))
 					return err
 				}
-				if err := c.GiveWay(ctx, "a"); err != nil {
+				if err := c.MergeInto(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
 				if time.Sleep(10 * time.Second); len(shardAt(t, ctx, a, ident.CircleShard).Members) < 2 {
-					if err := c.GiveWay(ctx, "a"); err != nil {
+					if err := c.MergeInto(ctx, "a"); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -110,7 +110,7 @@ func TestAnOldNoteOfTheWayPutsNothingAside(t *testing.T) {
 			note, err = os.ReadFile(path)
 			return err
 		}
-		if err := c.GiveWay(ctx, "a"); err != nil {
+		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		together(t, ctx, c, space)

@@ -10,20 +10,12 @@ import (
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
 	"redhen/raftnode/peer"
+	"redhen/raftnode/recovery"
 )
 
 // A box that was in a circle and has lost its states with the notes beside them does not know which numbers
 // it has used. The others tell it under which ones they count it, and it takes all of those for used: none of
 // them begins as if it had never voted (createAgain).
-
-// noteNumberless notes that durably, before the circle's shard is here again and hides it.
-func (n *Node) noteNumberless() error {
-	states, err := n.folder.Find(statedir.DotDB)
-	if err != nil || n.cfg.Remains != OfCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || n.folder.Used(ident.CircleShard) > 0 {
-		return err
-	}
-	return onefile.Replace(n.folder.Path(statedir.Numberless), []byte("this box does not know which numbers it has used\n"))
-}
 
 // useCounted takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
 func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) error {
@@ -35,7 +27,7 @@ func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) erro
 		if n.replica(shard) != nil {
 			continue
 		}
-		if err := n.folder.Use(shard, numberOf(p, n.cfg.Box)); err != nil {
+		if err := n.folder.Use(shard, p.NumberAt(n.cfg.Box)); err != nil {
 			return err
 		}
 	}
@@ -48,7 +40,7 @@ func (n *Node) useCounted(placements map[ident.ShardID]directory.Placement) erro
 
 // findCircle asks the others, until a box that was in a circle holds a replica of its shard again.
 func (n *Node) findCircle(ctx context.Context) {
-	for n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
+	for n.cfg.Remains == recovery.OfCircle && n.replica(ident.CircleShard) == nil {
 		err := n.holdAsCounted(ctx)
 		if err == nil {
 			n.circleNews()
@@ -66,7 +58,7 @@ func (n *Node) holdAsCounted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := numberOf(p, n.cfg.Box)
+	id := p.NumberAt(n.cfg.Box)
 	if id == 0 {
 		return errNotCounted
 	}

@@ -2,18 +2,16 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/recovery"
 )
 
 // A replica whose state has parted from its leader's makes it a branch (branch.go), and goes on with the
@@ -29,11 +27,11 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 	n.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.Applied())
 	move(&g.standing, parted)
 	rep.publish(g)
-	p := place{id: g.id, term: later(max(term, g.rn.BasicStatus().GetTerm())), state: n.folder.ShardPath(g.shard, statedir.DotTheirs)}
+	p := recovery.Place{ID: g.id, Term: later(max(term, g.rn.BasicStatus().GetTerm())), State: n.folder.ShardPath(g.shard, statedir.DotTheirs)}
 	n.spawn(func(context.Context) {
 		var err error
 		for range 3 { // a count is told only once
-			if _, err = n.fetchStateOf(rep.life, from, stateCall{Shard: rep.Shard, AtLeast: atLeast}, p.state); err == nil {
+			if _, err = n.fetchStateOf(rep.life, from, stateCall{Shard: rep.Shard, AtLeast: atLeast}, p.State); err == nil {
 				break
 			}
 			n.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
@@ -53,11 +51,10 @@ func (g *group) part(from ident.BoxID, term, atLeast uint64) {
 	})
 }
 
-// changeSides puts the state that was fetched in the place of the one here; on the loop. A power cut before the note
-// leaves the replica as it was, one after it without its log.
-func (n *Node) changeSides(rep *replica, p place) {
+// changeSides puts the state that was fetched in the place of the one here; on the loop.
+func (n *Node) changeSides(rep *replica, p recovery.Place) {
 	n.endReplica(rep, exit{steps: func() error {
-		err := disk.InOrder(n.sideSteps(rep, p))
+		err := disk.InOrder(n.recovery.SideSteps(rep.Replica, p))
 		if err == nil {
 			n.log.Info("goes on with the state of the others", "shard", rep.Shard)
 			n.trouble(rep.Shard, nil)
@@ -65,40 +62,6 @@ func (n *Node) changeSides(rep *replica, p place) {
 		}
 		return err
 	}})
-}
-
-func (n *Node) sideSteps(rep *replica, p place) []func() error {
-	return append([]func() error{func() error { return n.branchOff(rep) }, rep.NoteLost}, n.anewSteps(rep, p)...)
-}
-
-// branchOff makes a branch of all that a replica has. That gets a number of its own: the replica may part again
-// before it is home. What only it has is in the journal first, so that readers here never miss it.
-func (n *Node) branchOff(rep *replica) error {
-	// mutant: give way without a branch
-	id := newNumberAfter(rep.ID)
-	path, half := n.folder.Replica(rep.Shard, id).BranchPath(), n.folder.ShardPath(rep.Shard, statedir.DotTheirs)+statedir.DotMine // a start removes the half
-	if err := n.lastWords(rep, id); err != nil {
-		return err
-	}
-	if _, err := rep.State.Copy(half); err != nil {
-		return err
-	}
-	if err := onefile.Rename(half, path); err != nil {
-		return err
-	}
-	return n.openBranch(path)
-}
-
-// lastWords brings a state to the end of its log, and puts into the journal what the fetched one lacks.
-func (n *Node) lastWords(rep *replica, branch ident.ReplicaID) error {
-	err := n.keepOwn(rep.Shard)
-	if err == nil && rep.LogGoesOn() {
-		err = rep.ApplyTail()
-	}
-	if err = errors.Join(err, rep.State.Flush()); err != nil || rep.Shard == ident.CircleShard {
-		return err
-	}
-	return n.withTheirs(rep.Shard, func(theirs *kv.Store) error { return n.keepDifferences(rep, branch, theirs) })
 }
 
 // parted reports whether the state here is about to become a branch.

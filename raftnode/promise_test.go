@@ -81,7 +81,7 @@ func TestAFolderOfABranchTakesNothingUnseenAlong(t *testing.T) {
 			time.Sleep(time.Minute)
 		}, func() {
 			f.c.Mesh.Heal()
-			until(f.T, f.ctx, "a gives way", func() bool { return f.c.GiveWay(f.ctx, "a") == nil })
+			until(f.T, f.ctx, "a gives way", func() bool { return f.c.MergeInto(f.ctx, "a") == nil })
 			until(f.T, f.ctx, "the branch is home", func() bool { return len(branchesAt(f.T, a)) == 0 })
 		})
 	})

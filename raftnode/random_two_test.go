@@ -202,7 +202,7 @@ func (w *world) giveEachOtherUp() {
 		w.start(lost)
 		ctx, cancel := context.WithTimeout(w.ctx, 20*time.Second)
 		defer cancel()
-		err := w.c.GiveWay(ctx, lost.Name)
+		err := w.c.MergeInto(ctx, lost.Name)
 		if err != nil {
 			w.Logf("give way: %v", err)
 		}

@@ -80,7 +80,7 @@ func TestWhoDecidedAloneIsNotMoved(t *testing.T) {
 		if err := c.Home(ctx, "a"); !errors.Is(err, raftnode.ErrDecides) {
 			t.Errorf("a was moved: %v", err)
 		}
-		if err := c.GiveWay(ctx, "b"); err != nil {
+		if err := c.MergeInto(ctx, "b"); err != nil {
 			t.Fatal(err)
 		}
 		sameRecords(t, ctx, c)

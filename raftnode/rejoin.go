@@ -6,8 +6,6 @@ import (
 	"fmt"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
-	"redhen/provision/statedir"
 	"redhen/raftnode/disk"
 )
 
@@ -56,7 +54,7 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 		then(errors.New("the records of the circle are being healed"))
 		return
 	}
-	steps := func() error { return disk.InOrder(n.homeSteps(rep, id)) }
+	steps := func() error { return disk.InOrder(n.recovery.RejoinSteps(rep.Replica, id)) }
 	n.endReplica(rep, exit{as: id, steps: steps, fatal: rep.in() != logless, then: func(err error) {
 		if err == nil {
 			n.log.Info("back in the circle", "replica", id)
@@ -64,33 +62,4 @@ func (n *Node) rejoin(id ident.ReplicaID, then func(error)) {
 		}
 		then(err)
 	}})
-}
-
-// homeSteps put the others' records in the place of those here, under a new number. After a power cut between two of
-// them the box comes home again.
-func (n *Node) homeSteps(rep *replica, id ident.ReplicaID) []func() error {
-	p := place{id: id, state: n.folder.ShardPath(rep.Shard, statedir.DotTheirs)}
-	return append([]func() error{
-		func() error { return n.keepRecords(rep) },
-		rep.NoteLost, // their records and the log here are no pair: after a power cut in between, the log counts no more
-	}, n.anewSteps(rep, p)...)
-}
-
-// keepRecords makes what the circle's records here have a branch, before others take their place. After a power cut
-// in between, both are there, and the branch stays as it is: what is beside it may be the others' by then. What was
-// decided alone stands in the log, too; other entries may never have been decided, and stay behind.
-func (n *Node) keepRecords(rep *replica) error {
-	if disk.Exists(rep.BranchPath()) {
-		return nil
-	}
-	if rep.VotesAlone() && rep.LogGoesOn() {
-		if err := rep.ApplyTail(); err != nil {
-			return err
-		}
-	}
-	half := n.folder.ShardPath(rep.Shard, statedir.DotTheirs) + statedir.DotMine // a start removes it
-	if _, err := rep.State.Copy(half); err != nil {
-		return err
-	}
-	return onefile.Rename(half, rep.BranchPath())
 }

@@ -14,6 +14,7 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/recovery"
 )
 
 // needed tells each chunk that something on this box needs, once for each use; an error says that it is not known.
@@ -22,7 +23,7 @@ import (
 // into journals, so who reads in this order misses none that moves on. (A lease is looked at by package garbage itself; what
 // comes to be needed later is rescued by whoever finds the chunk here.) Whatever else is to keep chunks belongs here.
 func (n *Node) needed(ctx context.Context, tell func(chunk.Hash)) error {
-	if disk.Exists(n.folder.Path(statedir.Numberless)) || n.cfg.Remains == OfCircle && n.replica(ident.CircleShard) == nil {
+	if disk.Exists(n.folder.Path(statedir.Numberless)) || n.cfg.Remains == recovery.OfCircle && n.replica(ident.CircleShard) == nil {
 		return ErrNoCircle // nor is it known which spaces the box should have
 	}
 	// mutant: garbage collection ignores uploads

@@ -2,9 +2,7 @@ package raftnode
 
 import (
 	"fmt"
-	"slices"
 
-	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/entry"
 )
@@ -20,7 +18,7 @@ func (n *Node) useReadable(rep *replica) error {
 	}
 	rest, err := n.applyReadable(rep)
 	if err == nil {
-		err = n.keepReadable(rep.Shard, rest)
+		err = n.recovery.Keep(rep.Shard, rest)
 	}
 	if err != nil {
 		return fmt.Errorf("salvage: %w", err)
@@ -48,18 +46,4 @@ func (n *Node) applyReadable(rep *replica) (rest []catalog.Write, err error) {
 		}
 	}
 	return rest, rep.State.Flush()
-}
-
-// keepReadable puts writes into the journal, but for those that are there already.
-func (n *Node) keepReadable(shard ident.ShardID, ws []catalog.Write) error {
-	if len(ws) == 0 || shard == ident.CircleShard {
-		return nil
-	}
-	s := n.Space(shard)
-	known := s.out.IDs()
-	fresh := slices.DeleteFunc(slices.Clone(ws), func(w catalog.Write) bool { return known[w.ID] })
-	if len(fresh) == 0 {
-		return nil
-	}
-	return s.keepBranch(fresh)
 }

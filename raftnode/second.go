@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
-	"redhen/provision/statedir"
 	"redhen/raftnode/kv"
 )
 
@@ -78,17 +76,6 @@ func (r *replica) checkSecond(ctx context.Context) error {
 		r.n.log.Error("second copy damaged", "shard", r.Shard, "err", err)
 		r.keepSecond()
 		r.n.mended(r.Shard, mends{states: 1})
-	}
-	return err
-}
-
-// dropOldSeconds removes the copies of replicas that another has followed.
-func (n *Node) dropOldSeconds() error {
-	seconds, err := n.folder.Find(statedir.DotDB + statedir.DotSecond)
-	for _, f := range seconds {
-		if rep := n.replicas[f.Shard]; rep != nil && rep.ID != f.ID {
-			err = errors.Join(err, onefile.Remove(f.Path+statedir.DotSecond))
-		}
 	}
 	return err
 }

@@ -3,20 +3,16 @@ package raftnode
 import (
 	"cmp"
 	"context"
-	crand "crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
+	"redhen/raftnode/recovery"
 )
 
 // Why a takeover is not begun. Nothing was changed.
@@ -52,7 +48,7 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(direc
 		if err != nil {
 			return err
 		}
-		note, at, err := n.rehearse(g.rep, sign)
+		note, at, err := n.recovery.Rehearse(g.rep.Replica, sign)
 		if err != nil {
 			return err
 		}
@@ -157,58 +153,6 @@ func (n *Node) enoughVote(ctx context.Context, rep *replica, others []ident.BoxI
 	return !rep.apart() || m.Majority(m.At(func(b ident.BoxID) bool { return able[b] }))
 }
 
-// rehearse finds out what the takeover leads to, before anything is changed, and up
-// to which entry of the log that holds.
-func (n *Node) rehearse(rep *replica, sign func(directory.View) (roster.Change, error)) (note eraNote, last uint64, err error) {
-	if last, err = rep.Log.LastIndex(); err != nil {
-		return note, 0, err
-	}
-	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
-		layer := kv.NewLayer(r)
-		err := rep.Tail(func(e *pb.Entry) error { return rep.rehearseEntry(layer, applied, e) })
-		if err != nil {
-			return err
-		}
-		change, err := sign(n.machine.View(layer))
-		if err != nil {
-			return err
-		}
-		body, err := change.TakeoverBody()
-		if err != nil {
-			return err
-		}
-		p, _ := n.machine.View(layer).Placement(ident.CircleShard)
-		note = eraNote{Old: rep.ID, New: newNumberAfter(p.Next), Era: body.Era}
-		c := directory.Command{By: n.cfg.Box, Time: n.now().UnixMilli(), Takeover: &directory.Takeover{Change: change, Replica: note.New}}
-		crand.Read(c.ID[:])
-		if note.Command, err = directory.EncodeCommand(c); err != nil {
-			return err
-		}
-		out, err := n.machine.Apply(layer, last+1, c)
-		if err == nil && out.Code != directory.Done {
-			err = fmt.Errorf("takeover refused: %s", out.Code)
-		}
-		return err
-	})
-	return note, last, err
-}
-
-func (r *replica) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
-	if e.GetIndex() <= applied || e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
-		return nil
-	}
-	body, err := entry.Decode(e.GetData())
-	if err != nil {
-		return err
-	}
-	c, err := directory.DecodeCommand(body.Body)
-	if err != nil {
-		return err
-	}
-	_, err = r.n.machine.Apply(layer, e.GetIndex(), c)
-	return err
-}
-
 // offerEras has this box go on with the spaces here that lost most of their voters
 // to boxes that left the circle, where it has most of what is left; on the loop.
 func (n *Node) offerEras() {
@@ -274,7 +218,7 @@ func (n *Node) offerEra(ctx context.Context, rep *replica, voters, others []iden
 		return err
 	}
 	out, err := n.Command(ctx, directory.Command{BeginEra: &directory.BeginEra{
-		Shard: rep.Shard, If: p.Version, Box: n.cfg.Box, Replica: newNumberAfter(p.Next), Voters: voters,
+		Shard: rep.Shard, If: p.Version, Box: n.cfg.Box, Replica: recovery.NewNumber(p.Next), Voters: voters,
 	}})
 	if err == nil && out.Code != directory.Done {
 		err = fmt.Errorf("era refused: %s", out.Code)

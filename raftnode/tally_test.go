@@ -180,7 +180,7 @@ func TestABranchThatGivesWayHasNotForgotten(t *testing.T) {
 		time.Sleep(5 * time.Second)
 	}
 	inTwoBranchesAfter(t, rise, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, _ ident.ShardID) {
-		allWell(t, c.GiveWay(ctx, "a"))
+		allWell(t, c.MergeInto(ctx, "a"))
 		nobodyForgot(t, c, "home")
 	})
 }

@@ -1,26 +1,22 @@
 package raftnode
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/peer"
 )
 
 // States of other boxes are fetched to compare with, and to take their place.
 
-// fetchTheirs brings the states of those who go on: the circle's, which must count this
+// fetchForMerge brings the states of those who go on: the circle's, which must count this
 // box, and those of the spaces that both have, to compare with. A space that is not to
 // be had now is compared later.
-func (n *Node) fetchTheirs(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+func (n *Node) fetchForMerge(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	if err := n.fetchCopy(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
@@ -32,7 +28,7 @@ func (n *Node) fetchTheirs(ctx context.Context, id ident.ReplicaID, boxes []iden
 	holders := map[ident.ShardID][]ident.BoxID{}
 	err = theirs.View(func(r kv.Reader) error {
 		v := n.machine.View(r)
-		if p, _ := v.Placement(ident.CircleShard); !v.Roster().Active(n.cfg.Box) || numberOf(p, n.cfg.Box) != id {
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().Active(n.cfg.Box) || p.NumberAt(n.cfg.Box) != id {
 			return errors.New("they do not count this box yet")
 		}
 		for shard, p := range v.Placements() {
@@ -54,15 +50,6 @@ func (n *Node) fetchTheirs(ctx context.Context, id ident.ReplicaID, boxes []iden
 		}
 	}
 	return nil
-}
-
-func numberOf(p directory.Placement, box ident.BoxID) (id ident.ReplicaID) {
-	for _, r := range p.Replicas {
-		if r.Box == box {
-			id = r.ID
-		}
-	}
-	return id
 }
 
 // fetchCopy brings a copy of a shard's state from one of the boxes; of the circle's, one
@@ -91,7 +78,7 @@ func (n *Node) fetchCopyOf(ctx context.Context, shard ident.ShardID, box ident.B
 		if err := n.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r); err != nil {
 			return err
 		}
-		if numberOf(r.Placement, n.cfg.Box) != counts {
+		if r.Placement.NumberAt(n.cfg.Box) != counts {
 			return fmt.Errorf("%s does not count this box yet", box.Short())
 		}
 		atLeast = r.Placement.Version
@@ -112,85 +99,4 @@ func (n *Node) fetchStateOf(ctx context.Context, box ident.BoxID, q stateCall, p
 		return 0, fmt.Errorf("not at %s", box.Short())
 	}
 	return r.Index, n.exchange.FetchFile(ctx, box, r.Ref.Name, path, r.Ref.Size, r.Ref.Hash)
-}
-
-// namesOnDisk names the houses as those do who go on.
-func (n *Node) namesOnDisk() (names map[ident.BoxID]string) {
-	theirs, err := kv.Open(n.folder.ShardPath(ident.CircleShard, statedir.DotTheirs))
-	if err != nil {
-		return nil
-	}
-	defer theirs.Close()
-	_ = theirs.View(func(r kv.Reader) error { // names are for people: without any it goes on
-		names = houseNames(n.machine.View(r))
-		return nil
-	})
-	return names
-}
-
-// differences returns writes that one state has and the other has not, but for those
-// that are known already, at most branchWrites.
-func (n *Node) differences(mine, theirs *kv.Store, hand catalog.Hand, known map[catalog.WriteID]bool) (ws []catalog.Write, err error) {
-	size := 0
-	err = mine.View(func(m kv.Reader) error {
-		return theirs.View(func(t kv.Reader) error {
-			catalog.Branch(catalog.View{Reader: m}, catalog.View{Reader: t}, hand, func(w catalog.Write) bool {
-				if !known[w.ID] {
-					ws = append(ws, w)
-					if c := w.Op.Content; c != nil {
-						size += len(c.Inline)
-					}
-				}
-				return len(ws) < branchWrites && size < branchBytes
-			})
-			return nil
-		})
-	})
-	return ws, err
-}
-
-// hand is this box, as it brings the branch of a replica home. No start draws so small
-// an incarnation: it is that of no running box.
-func (n *Node) hand(id ident.ReplicaID, names map[ident.BoxID]string) catalog.Hand {
-	return catalog.Hand{Box: n.cfg.Box, Inc: uint64(id), Now: n.now().UnixMilli(), House: func(box ident.BoxID) string {
-		return cmp.Or(names[box], names[n.cfg.Box])
-	}}
-}
-
-// houseNames names the house of every box.
-func houseNames(v directory.View) map[ident.BoxID]string {
-	names := map[ident.BoxID]string{}
-	r := v.Roster()
-	for _, b := range r.Boxes() {
-		h, _ := r.House(b.House)
-		names[b.ID] = h.Name
-	}
-	return names
-}
-
-// dropTheirs removes copies that were fetched and are of no use any more.
-func (n *Node) dropTheirs() error {
-	files, err := statedir.Glob(n.folder.Path("*" + statedir.DotTheirs + "*"))
-	for _, f := range files {
-		err = errors.Join(err, os.Remove(f))
-	}
-	return err
-}
-
-// namesHere names the house of every box, as far as it is known.
-func (n *Node) namesHere() (names map[ident.BoxID]string) {
-	_ = n.Directory(func(v directory.View) error { // names are for people: without any it goes on
-		names = houseNames(v)
-		return nil
-	})
-	return names
-}
-
-// withTheirs opens the state that was fetched from another box.
-func (n *Node) withTheirs(shard ident.ShardID, fn func(*kv.Store) error) error {
-	theirs, err := kv.Open(n.folder.ShardPath(shard, statedir.DotTheirs))
-	if err != nil {
-		return err
-	}
-	return errors.Join(fn(theirs), theirs.Close())
 }

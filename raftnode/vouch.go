@@ -18,6 +18,7 @@ import (
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/peer"
+	"redhen/raftnode/recovery"
 )
 
 // Of two voters, each was needed for every decision. So one that has its log knows all that the other,
@@ -83,10 +84,10 @@ func (a *answers) hear(box ident.BoxID, r vouchReply) {
 }
 
 // findPlace asks the other boxes what a replica of this box may begin anew with.
-func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
+func (n *Node) findPlace(ctx context.Context, rep *replica) (recovery.Place, error) {
 	if rep.VotesAlone() {
 		if err := n.useReadable(rep); err != nil {
-			return place{}, err
+			return recovery.Place{}, err
 		}
 	}
 	var all answers
@@ -99,7 +100,7 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 		case r.Stand == standCannot:
 			all.missing = fmt.Errorf("%s cannot say now", box.Short())
 		case r.Stand == standOthers:
-			return place{}, errNotNeeded
+			return recovery.Place{}, errNotNeeded
 		case r.Stand == standPair:
 			return n.takePlace(ctx, rep, box, 0)
 		default:
@@ -107,24 +108,24 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (place, error) {
 		}
 	}
 	if all.missing != nil {
-		return place{}, fmt.Errorf("%w: %w", ErrApart, all.missing)
+		return recovery.Place{}, fmt.Errorf("%w: %w", ErrApart, all.missing)
 	}
 	return n.placeByAll(ctx, rep, all)
 }
 
 // placeByAll judges when all have answered, and none could tell alone.
-func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (place, error) {
+func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (recovery.Place, error) {
 	mine := rep.StateEnd()
 	ahead := all.most.End.Compare(mine)
 	switch {
 	case all.at != "" && all.most.Stand > standLost && ahead >= 0:
 		return n.takePlace(ctx, rep, all.at, all.term)
 	case all.at != "" && (ahead > 0 || ahead == 0 && all.at < n.cfg.Box):
-		return place{}, fmt.Errorf("%s lost its log, too, and goes on first", all.at.Short())
+		return recovery.Place{}, fmt.Errorf("%s lost its log, too, and goes on first", all.at.Short())
 	case mine.Index == 0:
-		return place{}, errors.New("nobody has a state of it")
+		return recovery.Place{}, errors.New("nobody has a state of it")
 	}
-	return place{id: rep.ID, term: later(max(all.term, mine.Term)), alone: true}, n.useReadable(rep)
+	return recovery.Place{ID: rep.ID, Term: later(max(all.term, mine.Term)), Alone: true}, n.useReadable(rep)
 }
 
 // everybody returns the other boxes of the circle, by all that this box knows.
@@ -149,20 +150,20 @@ func (n *Node) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vo
 }
 
 // takePlace has a box vouch for the replica, and fetches the state to go on with.
-func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (place, error) {
+func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.Place, error) {
 	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Most: true, Term: term, Era: rep.Members().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for it now", box.Short())
 	}
 	if err != nil {
-		return place{}, err
+		return recovery.Place{}, err
 	}
-	p := place{id: rep.ID, term: r.Term}
+	p := recovery.Place{ID: rep.ID, Term: r.Term}
 	if r.End.Compare(rep.StateEnd()) <= 0 {
 		return p, nil
 	}
-	p.state = rep.Path + statedir.DotRebuilt
-	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.state, r.Ref.Size, r.Ref.Hash)
+	p.State = rep.Path + statedir.DotRebuilt
+	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.State, r.Ref.Size, r.Ref.Hash)
 }
 
 func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) (vouchReply, error) {

@@ -164,7 +164,7 @@ func (h *Home) leaveBranch(ctx context.Context, r *roster.State, at reply) error
 		return errors.New("a member without a place")
 	}
 	h.cfg.Ahead(r)
-	if err := h.cfg.Node.GiveWay(ctx, at.Replica, at.Boxes); err != nil {
+	if err := h.cfg.Node.MergeInto(ctx, at.Replica, at.Boxes); err != nil {
 		return err
 	}
 	h.setOutcast(nil)

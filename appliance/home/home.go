@@ -45,7 +45,7 @@ type Host interface {
 type Node interface {
 	Directory(fn func(directory.View) error) error
 	Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
-	GiveWay(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
+	MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
 	Apart() bool
 	// TogetherWithout reports whether most of the circle's houses are in touch with this
 	// box, one left out.

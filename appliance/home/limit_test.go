@@ -12,7 +12,7 @@ import (
 // hanging is a box that cannot take its place.
 type hanging struct{ *box }
 
-func (hanging) GiveWay(ctx context.Context, _ ident.ReplicaID, _ []ident.BoxID) error {
+func (hanging) MergeInto(ctx context.Context, _ ident.ReplicaID, _ []ident.BoxID) error {
 	<-ctx.Done()
 	return ctx.Err()
 }

@@ -66,7 +66,7 @@ func (b *box) Rejoin(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID)
 	return nil
 }
 
-func (b *box) GiveWay(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+func (b *box) MergeInto(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	b.gaveWay, b.boxes = id, boxes
 	return nil
 }

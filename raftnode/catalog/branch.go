@@ -10,8 +10,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Hand is who brings a branch home.
-type Hand struct {
+// Importer is who brings a branch home.
+type Importer struct {
 	Box ident.BoxID
 	// Inc is the incarnation of the writes whose own IDs the branch does not know any
 	// more: always the same for one branch, so that the same write has the same ID.
@@ -30,8 +30,8 @@ type Hand struct {
 // one side changed and the other removed, the file comes back: which was first cannot
 // be told. Locks are left behind, and removals that mine has forgotten after 30 days
 // or purged. The writes are of the level of theirs, and promised.
-func Branch(mine, theirs View, hand Hand, yield func(Write) bool) {
-	b := &branch{mine: mine, theirs: theirs, hand: hand, yield: yield, dirs: map[NodeID]dirRef{}, placed: map[NodeID][]WriteID{}}
+func Branch(mine, theirs View, by Importer, yield func(Write) bool) {
+	b := &branch{mine: mine, theirs: theirs, by: by, yield: yield, dirs: map[NodeID]dirRef{}, placed: map[NodeID][]WriteID{}}
 	b.level = theirs.Level()
 	b.living(Root)
 	b.removed()
@@ -40,7 +40,7 @@ func Branch(mine, theirs View, hand Hand, yield func(Write) bool) {
 // branch is one comparison on its way.
 type branch struct {
 	mine, theirs View
-	hand         Hand
+	by           Importer
 	yield        func(Write) bool
 	level        uint64 // of theirs
 	ended        bool
@@ -57,7 +57,7 @@ type dirRef struct {
 // made is the ID of a write of which only its effect on a node is known.
 func (b *branch) made(what string, n NodeID) WriteID {
 	sum := sha256.Sum256(append([]byte(what), n[:]...))
-	return WriteID{Box: b.hand.Box, Inc: b.hand.Inc, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
+	return WriteID{Box: b.by.Box, Inc: b.by.Inc, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
 }
 
 // emit yields a write that theirs has not decided, and returns its ID for what comes after.
@@ -66,9 +66,9 @@ func (b *branch) emit(w Write) []WriteID {
 		return nil
 	}
 	if w.Time = max(w.Time, 0); w.Time == 0 {
-		w.Time = b.hand.Now
+		w.Time = b.by.Now
 	}
-	w.Where = b.hand.House(w.ID.Box)
+	w.Where = b.by.House(w.ID.Box)
 	w.After = slices.CompactFunc(slices.SortedFunc(slices.Values(w.After), WriteID.Compare), func(x, y WriteID) bool { return x == y })
 	w.After = w.After[max(0, len(w.After)-MaxAfter):]
 	if !b.ended {

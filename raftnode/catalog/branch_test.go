@@ -21,8 +21,8 @@ func (s *space) fork() *space {
 	return &f
 }
 
-func hand() Hand {
-	return Hand{Box: "box-home", Inc: 99, Now: start, House: func(box ident.BoxID) string {
+func by() Importer {
+	return Importer{Box: "box-home", Inc: 99, Now: start, House: func(box ident.BoxID) string {
 		return map[ident.BoxID]string{"box-ann": "Oak Street"}[box] + map[ident.BoxID]string{"box-bob": "Mill Lane", "box-home": "Mill Lane"}[box]
 	}}
 }
@@ -32,7 +32,7 @@ func (s *space) comeHome(from *space) {
 	s.t.Helper()
 	for round := 1; ; round++ {
 		var ws []Write
-		Branch(from.view(), s.view(), hand(), func(w Write) bool { ws = append(ws, w); return true })
+		Branch(from.view(), s.view(), by(), func(w Write) bool { ws = append(ws, w); return true })
 		if len(ws) == 0 {
 			break
 		}
@@ -212,7 +212,7 @@ func TestABranchComesHomeOnce(t *testing.T) {
 	other.script("f=1 new=1 e/ e/f=2 -d/x")
 	for part := 1; ; part++ {
 		var ws []Write
-		Branch(other.view(), s.view(), hand(), func(w Write) bool {
+		Branch(other.view(), s.view(), by(), func(w Write) bool {
 			ws = append(ws, w)
 			return len(ws) < 1
 		})

@@ -115,6 +115,16 @@ type Placement struct {
 	Begins ident.ReplicaID `cbor:"5,keyasint,omitempty"`
 }
 
+// NumberAt returns the replica that a box should hold, zero when none.
+func (p Placement) NumberAt(box ident.BoxID) (id ident.ReplicaID) {
+	for _, r := range p.Replicas {
+		if r.Box == box {
+			id = r.ID
+		}
+	}
+	return id
+}
+
 // BoxSettings is what a keeper decided about a box. Only the box itself sets them.
 type BoxSettings struct {
 	// Given is the room for the circle in bytes; zero means no limit.

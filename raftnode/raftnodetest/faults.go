@@ -94,7 +94,7 @@ func (s *script) takeover(ctx context.Context, l line) error {
 
 func (s *script) home(ctx context.Context, l line) error { return s.c.Home(ctx, l.arg(0)) }
 
-func (s *script) giveWay(ctx context.Context, l line) error { return s.c.GiveWay(ctx, l.arg(0)) }
+func (s *script) giveWay(ctx context.Context, l line) error { return s.c.MergeInto(ctx, l.arg(0)) }
 
 func (s *script) replace(ctx context.Context, l line) error {
 	d, err := s.c.Add(ctx, l.arg(1), l.opts["house"])

@@ -363,15 +363,15 @@ func (c *Circle) Home(ctx context.Context, name string) error {
 	return err
 }
 
-// GiveWay lets a box that went on without the others come back to them, who went on
+// MergeInto lets a box that went on without the others come back to them, who went on
 // without it: it leaves its branch of the circle for theirs.
-func (c *Circle) GiveWay(ctx context.Context, name string) error {
+func (c *Circle) MergeInto(ctx context.Context, name string) error {
 	id, boxes, err := c.Place(ctx, name)
 	if err != nil {
 		return err
 	}
 	b := c.Box(name)
-	if err := b.Node.GiveWay(ctx, id, boxes); err != nil {
+	if err := b.Node.MergeInto(ctx, id, boxes); err != nil {
 		return err
 	}
 	<-b.gone

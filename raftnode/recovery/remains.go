@@ -1,4 +1,4 @@
-package raftnode
+package recovery
 
 import (
 	"errors"
@@ -14,7 +14,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -111,7 +110,7 @@ func remainsOf(path string, id ident.ReplicaID) Remains {
 	switch {
 	case err != nil || founded:
 		return OfCircle
-	case id == founder:
+	case id == Founder:
 		return OfFounding
 	}
 	return OfJoining
@@ -149,52 +148,5 @@ func Owners(dir string) iter.Seq[ident.BoxID] {
 	}
 }
 
-// founder is the number of the replica that a circle begins with.
-const founder ident.ReplicaID = 1
-
-// dropUnfounded removes what is left of a founding that was cut short, so that it can be done again. Until the
-// last step the disk says OfFounding.
-func (n *Node) dropUnfounded() error {
-	if n.cfg.Remains != OfFounding {
-		return nil
-	}
-	state := n.folder.Replica(ident.CircleShard, founder).Path
-	dir := filepath.Dir(state)
-	names, err := filesOfShards(dir)
-	if err == nil {
-		err = n.folder.ForgetLog(ident.CircleShard)
-	}
-	for _, name := range names {
-		if err == nil && name != filepath.Base(state) {
-			err = onefile.Remove(filepath.Join(dir, name))
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return onefile.Remove(state)
-}
-
-// isFounding reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
-func (n *Node) isFounding() (is bool) {
-	rep := n.replica(ident.CircleShard)
-	if n.cfg.Remains == OfCircle || rep == nil || rep.ID != founder || !rep.VotesAlone() {
-		return false
-	}
-	err := n.Directory(func(v directory.View) error {
-		is = v.Roster() == nil
-		return nil
-	})
-	return is && err == nil
-}
-
-// Close closes a Node whose Run was never called; after Run it does nothing.
-func (n *Node) Close() {
-	select {
-	case <-n.started:
-	default:
-		n.end()
-		n.tasks.Wait()
-		n.close()
-	}
-}
+// Founder is the number of the replica that a circle begins with.
+const Founder ident.ReplicaID = 1

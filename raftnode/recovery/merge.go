@@ -1,0 +1,219 @@
+package recovery
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+
+	"redhen/provision/ident"
+	"redhen/provision/onefile"
+	"redhen/provision/statedir"
+	"redhen/provision/wire"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/kv"
+	"redhen/raftnode/outbox"
+)
+
+// Two sides of a circle may each go on without the other. When one of them is to go on
+// for both, the boxes of the other merge into it: they take the winner's records of the
+// circle, put their own states aside as a branch, and bring what only the branch has
+// as writes that wait in the journals. A branch is kept until the winner has all of it.
+
+// mergeNote is the note that this box merges. It stands from before anything was moved
+// until everything is.
+type mergeNote struct {
+	Old ident.ReplicaID `cbor:"1,keyasint"` // of the circle's shard, on the branch
+	New ident.ReplicaID `cbor:"2,keyasint"` // at those who go on
+}
+
+const maxMergeNote = 1 << 10 // bytes
+
+// NoteMerge has the next Start merge: the replica old of the circle's shard gives way to the peer copy, under a new number.
+func (b Box) NoteMerge(old, id ident.ReplicaID) error {
+	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{old, id}))
+}
+
+// MergeSteps are the first of Start: they merge where a note says so, and else clear away what was fetched for it.
+func (b Box) MergeSteps() (steps []func() error, _ error) {
+	b.Send = func(ident.ShardID, []*outbox.Write) {}
+	last := []func() error{func() error { return onefile.Drop(b.Path(statedir.Way)) }, b.dropPeerCopies}
+	note, ok := b.readMergeNote()
+	if !ok {
+		return append([]func() error{b.turnBack}, last...), nil
+	}
+	states, err := b.Find(statedir.DotDB)
+	for _, r := range states {
+		if r.Shard != ident.CircleShard {
+			steps = append(steps, b.retireSteps(r)...)
+		}
+	}
+	if old := b.Replica(ident.CircleShard, note.Old); disk.Exists(old.Path) {
+		steps = append(steps, b.retireSteps(old)...)
+	}
+	return append(append(steps, func() error { return b.takePeerCopy(note.New) }), last...), err
+}
+
+// retireSteps make a state, with all that its log has, a branch. What only it has goes
+// into the journal first, so that readers here see it from the start.
+func (b Box) retireSteps(r *disk.Replica) []func() error {
+	return []func() error{
+		func() error { return b.finishState(r) },
+		func() error { return b.ForgetLog(r.Shard) },
+		func() error {
+			for _, p := range []string{b.ShardPath(r.Shard, statedir.DotUsed), b.ShardPath(r.Shard, statedir.DotEra), r.Path + statedir.DotLost, r.Path + statedir.DotReset, r.Path + statedir.DotSecond} {
+				if err := onefile.Drop(p); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+		func() error {
+			b.Logger.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
+			if disk.Exists(r.BranchPath()) && neverBegan(r.Path) { // the box turned back, and the branch has all
+				return onefile.Remove(r.Path)
+			}
+			return onefile.Rename(r.Path, r.BranchPath())
+		},
+	}
+}
+
+// neverBegan reports whether a state is whole and has no entry.
+func neverBegan(path string) bool {
+	state, err := kv.Open(path)
+	if err != nil {
+		return false
+	}
+	index, _ := state.Applied()
+	return state.Close() == nil && index == 0
+}
+
+// finishState brings a state to the end of its log. One that is damaged stays as it is, and is told of later:
+// the box must start all the same.
+func (b Box) finishState(r *disk.Replica) error {
+	err := loadLast(r)
+	if errors.Is(err, kv.ErrDamaged) {
+		b.Logger.Error("state file damaged", "shard", r.Shard, "err", err)
+		ws, err := b.logged(r) // all since the sides parted, unless the log was cut
+		return errors.Join(err, b.Keep(r.Shard, ws))
+	}
+	if err != nil {
+		return err
+	}
+	if r.LogGoesOn() {
+		err = r.ApplyTail()
+	}
+	err = errors.Join(err, r.State.Flush())
+	if err == nil && r.Shard != ident.CircleShard {
+		b.journalBranch(r)
+	}
+	return errors.Join(err, r.State.Close())
+}
+
+// loadLast opens the state file; that which was kept aside as damaged, while none has come from another house.
+func loadLast(r *disk.Replica) error {
+	aside := r.Damaged()
+	if err := r.Load(); err != nil || r.Applied() > 0 || len(aside) == 0 {
+		return err
+	}
+	if err := errors.Join(r.State.Close(), onefile.Rename(aside[0], r.Path)); err != nil {
+		return err
+	}
+	return r.Load()
+}
+
+// journalBranch keeps as writes what a state has and its peer copy has not, with the houses named as those do who go on.
+// Without that the branch is compared later.
+func (b Box) journalBranch(r *disk.Replica) {
+	if !disk.Exists(b.ShardPath(r.Shard, statedir.DotTheirs)) {
+		return
+	}
+	by := b.importer(r.ID, func(fn func(directory.View) error) error {
+		return peek(b.ShardPath(ident.CircleShard, statedir.DotTheirs), func(r kv.Reader) error { return fn(b.Applier.Directory.View(r)) })
+	})
+	if err := b.keepDifferences(r, by); err != nil {
+		b.Logger.Warn("to be compared later", "shard", r.Shard, "err", err)
+	}
+}
+
+// takePeerCopy puts the fetched records of the circle in place, as a replica that has
+// promised nothing yet.
+func (b Box) takePeerCopy(id ident.ReplicaID) error {
+	fresh := b.Replica(ident.CircleShard, id)
+	if disk.Exists(fresh.Path) { // up to the note, all was done
+		return nil
+	}
+	return fresh.Adopt(b.ShardPath(ident.CircleShard, statedir.DotTheirs))
+}
+
+// readMergeNote returns the note that this box merges, if one stands and can be followed. Else it is done
+// already, or the box is still on its branch, and will merge again.
+func (b Box) readMergeNote() (w mergeNote, ok bool) {
+	data, err := onefile.Kept(b.Path(statedir.Way), maxMergeNote)
+	if errors.Is(err, fs.ErrNotExist) {
+		return w, false
+	}
+	if err == nil {
+		err = wire.Unmarshal(data, &w)
+	}
+	b.dropDamagedCopies()
+	old := disk.Exists(b.Replica(ident.CircleShard, w.Old).Path) || disk.Exists(b.Replica(ident.CircleShard, w.Old).BranchPath())
+	ok = err == nil && old && b.copyCounts(w.New)
+	if !ok {
+		b.Logger.Warn("note of a merge is not followed", "err", err)
+	}
+	return w, ok
+}
+
+// turnBack takes the box's own records of the circle up again, if a merge had put them aside and no others in their place.
+func (b Box) turnBack() error {
+	if !disk.Exists(b.Path(statedir.Way)) && !disk.Exists(b.ShardPath(ident.CircleShard, statedir.DotTheirs)) {
+		return nil
+	}
+	circle := b.Path(ident.CircleShard.String() + "-*")
+	states, _ := statedir.Glob(circle + statedir.DotDB) // the patterns are good ones
+	branches, _ := statedir.Glob(circle + statedir.DotBranch)
+	if len(states) > 0 || len(branches) != 1 {
+		return nil
+	}
+	return onefile.Rename(branches[0], strings.TrimSuffix(branches[0], statedir.DotBranch)+statedir.DotDB)
+}
+
+// copyCounts reports whether fetched records of the circle are here that count this box under a number.
+func (b Box) copyCounts(id ident.ReplicaID) (counted bool) {
+	if !disk.Exists(b.ShardPath(ident.CircleShard, statedir.DotTheirs)) {
+		return false
+	}
+	err := b.WithPeerCopy(ident.CircleShard, func(theirs *kv.Store) error {
+		return theirs.View(func(r kv.Reader) error {
+			p, _ := b.Applier.Directory.View(r).Placement(ident.CircleShard)
+			counted = p.NumberAt(b.Box) == id
+			return nil
+		})
+	})
+	return err == nil && counted
+}
+
+// dropDamagedCopies removes fetched states that do not open. A space without one is compared later.
+func (b Box) dropDamagedCopies() {
+	files, _ := statedir.Glob(b.Path("*" + statedir.DotTheirs)) // the pattern is a good one
+	for _, path := range files {
+		theirs, err := kv.Open(path)
+		if err == nil {
+			err = theirs.Close()
+		}
+		if err != nil {
+			b.Logger.Warn("fetched state is given up", "err", errors.Join(err, onefile.Remove(path)))
+		}
+	}
+}
+
+// dropPeerCopies removes copies that were fetched and are of no use any more.
+func (b Box) dropPeerCopies() error {
+	files, err := statedir.Glob(b.Path("*" + statedir.DotTheirs + "*"))
+	for _, f := range files {
+		err = errors.Join(err, os.Remove(f))
+	}
+	return err
+}
