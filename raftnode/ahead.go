@@ -6,14 +6,15 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/exchange"
 )
 
 // ahead brings the chunks of an upload to the houses that vote while the upload
 // still runs, so that little is left to send when its last byte has come. It is an
 // attempt: Space.spread makes sure of every chunk afterwards.
 type ahead struct {
-	n   *Node
-	end context.CancelFunc
+	exchange *exchange.Exchange
+	end      context.CancelFunc
 
 	mu     sync.Mutex
 	queues []*aheadQueue
@@ -26,17 +27,17 @@ type aheadQueue struct {
 	wake chan struct{}
 }
 
-func (n *Node) pushAhead(shard ident.ShardID) *ahead {
-	ctx, end := context.WithCancel(n.life)
-	a := &ahead{n: n, end: end}
-	m := n.Space(shard).membership()
+func (s *Space) pushAhead() *ahead {
+	ctx, end := context.WithCancel(s.lifetime)
+	a := &ahead{exchange: s.exchange, end: end}
+	m := s.membership()
 	for id, box := range m.Boxes {
-		if box == n.cfg.Box || !m.Votes(id) {
+		if box == s.cfg.Box || !m.Votes(id) {
 			continue
 		}
 		q := &aheadQueue{box: box, wake: make(chan struct{}, 1)}
 		a.queues = append(a.queues, q)
-		n.spawn(func(context.Context) { a.run(ctx, q) })
+		s.spawn(func(context.Context) { a.run(ctx, q) })
 	}
 	return a
 }
@@ -64,7 +65,7 @@ func (a *ahead) run(ctx context.Context, q *aheadQueue) {
 		hs := q.hs
 		q.hs = nil
 		a.mu.Unlock()
-		if len(hs) > 0 && a.n.exchange.Push(ctx, q.box, hs) != nil {
+		if len(hs) > 0 && a.exchange.Push(ctx, q.box, hs) != nil {
 			return // spread will say what is wrong, if it still is
 		}
 	}

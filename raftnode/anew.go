@@ -19,78 +19,66 @@ import (
 // said it had. Where the others decide without it, it begins anew under another number. Where they
 // cannot, it is one of two voters at most, and then its promises are known all the same (vouch.go).
 
-// beginAnew finds a place for a replica whose log was lost. What the log
+// renumber finds a place for a replica whose log was lost. What the log
 // alone knew of this box's own writes is put into the journal first.
-func (n *Node) beginAnew(ctx context.Context, rep *replica) {
+func (h *healer) renumber(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
-		err := n.recovery.KeepOwn(rep.Shard)
+		err := h.recovery.KeepOwn(rep.Shard)
 		var p recovery.Place
 		if err == nil {
-			p, err = n.findPlace(ctx, rep)
+			p, err = h.findPlace(ctx, rep)
 		}
 		if errors.Is(err, errNotNeeded) {
 			p = recovery.Place{}
-			if p.ID, err = n.newNumber(ctx, rep); err == nil {
-				err = n.seeNewest(ctx, rep.Shard)
+			if p.ID, err = h.newNumber(ctx, rep); err == nil {
+				err = h.seeNewest(ctx, rep.Shard)
 			}
 		}
 		if errors.Is(err, errOldEra) {
-			if err = n.leaveLost(ctx, rep); err == nil {
+			if err = h.eras.leaveLost(ctx, rep); err == nil {
 				return
 			}
 		}
 		if err == nil {
-			n.mail.put(func() { n.begunAnew(rep, p) })
+			h.mail.put(func() { h.moveIn(rep, p) })
 			return
 		}
-		n.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
+		h.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
 		pause(ctx, debtRetry)
 	}
 }
 
 // seeNewest asks another box for all that is decided by now. What readers here have seen before may
 // be more than the state that is left: it shows nothing again before it has as much.
-func (n *Node) seeNewest(ctx context.Context, shard ident.ShardID) error {
+func (h *healer) seeNewest(ctx context.Context, shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	r, err := n.Space(shard).askOnce(ctx, readCallOf{Shard: shard, Kind: readStats})
+	r, err := h.spaces.Space(shard).askOnce(ctx, readCallOf{Shard: shard, Kind: readStats})
 	if err == nil && r.Applied == 0 {
 		err = errBehind
 	}
 	return err
 }
 
-// logGone is told of a replica whose log is found, while raft runs, to end before what
-// it promised: the disk said that it had flushed, and had not. The rest is as if that had
-// been found at a start; on the loop.
-func (n *Node) logGone(g *group) {
-	rep := g.rep
-	rep.fail(ErrLogLost)
-	if err := rep.NoteLost(); err != nil {
-		n.trouble(g.shard, err)
-	}
-	n.reopen(rep)
-}
-
-// begunAnew starts a replica in its new place; on the loop.
-func (n *Node) begunAnew(rep *replica, p recovery.Place) {
-	n.endReplica(rep, exit{as: p.ID, steps: func() error {
-		err := disk.InOrder(n.recovery.RenumberSteps(rep.Replica, p))
+// moveIn starts a replica in its new place; on the loop.
+func (h *healer) moveIn(rep *replica, p recovery.Place) {
+	h.lifecycle.end(rep, exit{as: p.ID, steps: func() error {
+		err := disk.InOrder(h.recovery.RenumberSteps(rep.Replica, p))
 		if err == nil {
-			n.hasPlace(rep, p)
+			h.hasPlace(rep, p)
 		}
 		return err
 	}})
 }
 
-func (n *Node) hasPlace(rep *replica, p recovery.Place) {
-	n.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.Alone)
+func (h *healer) hasPlace(rep *replica, p recovery.Place) {
+	h.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.Alone)
 	m := mends{logs: 1}
 	if p.Alone {
 		m.salvaged = 1
 	}
-	n.mended(rep.Shard, m)
+	h.health.mended(rep.Shard, m)
 }
 
 // later returns a term that nobody can have reached who has heard of none above the given one.
@@ -104,9 +92,9 @@ var (
 
 // newNumber has the circle count this box's replica under a new number. A state of an old era gets none in a later
 // one: it may have what nobody else has, and would be taken for theirs. That of the circle's shard waits until it is let in (Rejoin).
-func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
-	p, err := n.askPlacement(ctx, rep.Shard)
-	switch here := p.NumberAt(n.cfg.Box); {
+func (h *healer) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
+	p, err := h.copies.askPlacement(ctx, rep.Shard)
+	switch here := p.NumberAt(h.cfg.Box); {
 	case err != nil:
 		return 0, err
 	case rep.Shard != ident.CircleShard && rep.isBefore(p.Era):
@@ -117,7 +105,7 @@ func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, er
 	next := max(p.Next, rep.ID+1)
 	for i, r := range p.Replicas {
 		switch {
-		case r.Box != n.cfg.Box:
+		case r.Box != h.cfg.Box:
 		case r.ID != rep.ID:
 			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (behind.go)
 		default:
@@ -126,7 +114,7 @@ func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, er
 	}
 	try, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	out, err := n.Command(try, directory.Command{SetPlacement: &directory.SetPlacement{
+	out, err := h.settler.Command(try, directory.Command{SetPlacement: &directory.SetPlacement{
 		Shard: rep.Shard, If: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), byNumber), Next: next + 1,
 	}})
 	if err == nil && out.Code != directory.Done {
@@ -136,21 +124,3 @@ func (n *Node) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, er
 }
 
 func byNumber(a, b placement.Replica) int { return cmp.Compare(a.ID, b.ID) }
-
-// askPlacement asks the others: what this box knows may be old.
-func (n *Node) askPlacement(ctx context.Context, shard ident.ShardID) (directory.Placement, error) {
-	ctx, end := context.WithTimeout(ctx, attemptFor)
-	defer end()
-	best, found := directory.Placement{}, false
-	for _, box := range n.peers.Others() {
-		var r stateReply
-		if n.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r) == nil && r.Have &&
-			(!found || r.Placement.Version > best.Version) {
-			best, found = r.Placement, true
-		}
-	}
-	if !found {
-		return best, ErrApart
-	}
-	return best, nil
-}

@@ -3,8 +3,9 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"os"
 
-	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 )
@@ -19,47 +20,41 @@ func (r *replica) isBefore(era uint64) bool {
 	return len(m.Boxes) > 0 && m.Era < era
 }
 
-// leaveEra puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
-func (n *Node) leaveEra(g *group) {
+// leave puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
+func (e *eras) leave(g *group) {
 	if g.standing == outgoing || g.standing == parted {
 		return
 	}
 	move(&g.standing, outgoing)
-	n.spawn(func(context.Context) {
+	e.spawn(func(context.Context) {
 		life := g.rep.life // another replica in its place does as it must
-		for n.fetchEra(life, g.rep) != nil {
+		for e.fetchLater(life, g.rep) != nil {
 			if !pause(life, debtRetry) {
 				return
 			}
 		}
-		n.mail.put(func() { n.finishEra(g.rep) })
+		e.mail.put(func() { e.retire(g.rep) })
 	})
 }
 
 // leaveLost does the same with a replica whose log is lost: nobody of its era can give it a place any more. Its state
 // has all that is left of what it decided; it serves readers until a state of the new era is here.
-func (n *Node) leaveLost(ctx context.Context, rep *replica) error {
-	if !rep.isBefore(n.placedEra(rep.Shard)) {
+func (e *eras) leaveLost(ctx context.Context, rep *replica) error {
+	if !rep.isBefore(e.circle.placedEra(rep.Shard)) {
 		return errors.New("the circle's news is not here yet") // by what is here, the replica would be begun again
 	}
-	if err := n.fetchEra(ctx, rep); err != nil {
+	if err := e.fetchLater(ctx, rep); err != nil {
 		return err
 	}
-	n.mail.put(func() { n.finishEra(rep) })
+	e.mail.put(func() { e.retire(rep) })
 	return nil
 }
 
-// placedEra is the era of a shard as far as the circle's records here tell.
-func (n *Node) placedEra(shard ident.ShardID) uint64 {
-	p, _ := n.placement(shard)
-	return p.Era
-}
-
-// fetchEra brings a copy of a state that is in a later era than the replica here.
-func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
-	err := n.fetchCopy(ctx, rep.Shard, n.holders(rep.Shard), 0)
+// fetchLater brings a copy of a state that is in a later era than the replica here.
+func (e *eras) fetchLater(ctx context.Context, rep *replica) error {
+	err := e.copies.fetch(ctx, rep.Shard, e.circle.holders(rep.Shard), 0)
 	if err == nil {
-		err = n.recovery.WithPeerCopy(rep.Shard, func(theirs *kv.Store) error {
+		err = e.recovery.WithPeerCopy(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
 				m, err := member.Read(r)
 				if err == nil && m.Era <= rep.Members().Era {
@@ -70,13 +65,37 @@ func (n *Node) fetchEra(ctx context.Context, rep *replica) error {
 		})
 	}
 	if err != nil {
-		n.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
+		e.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
 	}
 	return err
 }
 
-// finishEra brings the replica to its end. Up to the last step nothing is changed on disk that the next start
+// retire brings the replica to its end. Up to the last step nothing is changed on disk that the next start
 // would not do again; on the loop.
-func (n *Node) finishEra(rep *replica) {
-	n.endReplica(rep, exit{fate: retired, steps: func() error { return n.recovery.Finish(rep.Replica, rep.ID) }})
+func (e *eras) retire(rep *replica) {
+	e.lifecycle.end(rep, exit{fate: retired, steps: func() error { return e.recovery.Finish(rep.Replica, rep.ID) }})
+}
+
+// leaveUnled gives a replica up when the others have all that it has, and makes it a branch otherwise; on the loop.
+func (e *eras) leaveUnled(g *group) {
+	move(&g.standing, outgoing)
+	rep := g.rep
+	e.spawn(func(context.Context) {
+		for e.copies.fetch(rep.life, rep.Shard, e.circle.holders(rep.Shard), 0) != nil {
+			if !pause(rep.life, debtRetry) {
+				return
+			}
+		}
+		err := rep.followedBy(e.folder.ShardPath(rep.Shard, statedir.DotTheirs))
+		e.mail.put(func() {
+			if err != nil || rep.LogEnd() != rep.StateEnd() {
+				e.retire(rep)
+			} else if e.loop.groupOf(rep) != nil {
+				g.unled = false
+				move(&g.standing, gone)
+				_ = os.Remove(e.folder.ShardPath(rep.Shard, statedir.DotTheirs)) // else the next start does
+				e.on.follow()
+			}
+		})
+	})
 }

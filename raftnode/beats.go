@@ -13,8 +13,9 @@ import (
 // beats is who is there: one beat per pair of boxes and second, whatever the
 // number of shards. It belongs to the loop.
 type beats struct {
-	n     *Node
-	peers map[ident.BoxID]*pulse
+	*base
+	loop   *loop
+	pulses map[ident.BoxID]*pulse
 }
 
 // pulse is what was heard of one box.
@@ -28,15 +29,13 @@ type pulse struct {
 	rtt     time.Duration
 }
 
-func newBeats(n *Node) *beats { return &beats{n, map[ident.BoxID]*pulse{}} }
-
 // alive reports whether the box was heard lately.
 func (b *beats) alive(box ident.BoxID) bool {
-	if box == b.n.cfg.Box {
+	if box == b.cfg.Box {
 		return true
 	}
-	p := b.peers[box]
-	return p != nil && !p.last.IsZero() && b.n.now().Sub(p.last) < beatMissing
+	p := b.pulses[box]
+	return p != nil && !p.last.IsZero() && b.now().Sub(p.last) < beatMissing
 }
 
 // contact returns since when the box has been heard without a break, zero when it is not.
@@ -44,22 +43,22 @@ func (b *beats) contact(box ident.BoxID) time.Time {
 	if !b.alive(box) {
 		return time.Time{}
 	}
-	return b.peers[box].since
+	return b.pulses[box].since
 }
 
 // send beats to every box of the circle, and notices who fell silent.
 func (b *beats) send() {
-	for _, box := range b.n.peers.Others() {
+	for _, box := range b.peers.Others() {
 		p := b.peer(box)
-		beat := &beat{Boot: b.n.boot, Digest: b.n.digest(b.n.cfg.Box, box), Sent: b.n.now().UnixNano()}
+		beat := &beat{Boot: b.boot, Digest: b.loop.digest(b.cfg.Box, box), Sent: b.now().UnixNano()}
 		if p.sent != 0 {
-			beat.Echo, beat.Lay = p.sent, b.n.now().Sub(p.arrived).Nanoseconds()
+			beat.Echo, beat.Lay = p.sent, b.now().Sub(p.arrived).Nanoseconds()
 			p.sent = 0
 		}
 		if b.alive(box) {
-			beat.Tally = b.n.tallies.Tell(box)
+			beat.Tally = b.tallies.Tell(box)
 		}
-		b.n.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.Size())
+		b.loop.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.Size())
 	}
 	b.noticeSilence()
 }
@@ -67,37 +66,37 @@ func (b *beats) send() {
 // noticeSilence wakes what is shared with boxes that fell silent, also those that
 // are in the circle no more and are sent nothing.
 func (b *beats) noticeSilence() {
-	for _, box := range slices.Sorted(maps.Keys(b.peers)) {
-		if p := b.peers[box]; !p.last.IsZero() && !b.alive(box) {
+	for _, box := range slices.Sorted(maps.Keys(b.pulses)) {
+		if p := b.pulses[box]; !p.last.IsZero() && !b.alive(box) {
 			p.last = time.Time{}
-			b.n.log.Info("box fell silent", "box", box.Short())
-			b.n.peers.FellSilent(box)
-			b.n.wakeShared(box, true)
+			b.log.Info("box fell silent", "box", box.Short())
+			b.peers.FellSilent(box)
+			b.loop.wakeShared(box, true)
 		}
 	}
-	b.n.seekLeaders()
+	b.loop.seekLeaders()
 }
 
 // seekLeaders has the others wake the shards that are awake here and know no
 // leader: it may sleep, and a replica without a vote never asks for one.
-func (n *Node) seekLeaders() {
-	for shard, g := range n.groups {
+func (l *loop) seekLeaders() {
+	for shard, g := range l.groups {
 		if g.asleep || g.lead != 0 || g.rep.failure() != nil || g.rep.leadless() < beatMissing {
 			continue
 		}
 		for _, box := range g.mem.Boxes {
-			if box != n.cfg.Box && n.beats.alive(box) {
-				n.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
+			if box != l.cfg.Box && l.beats.alive(box) {
+				l.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
 			}
 		}
 	}
 }
 
 func (b *beats) peer(box ident.BoxID) *pulse {
-	p := b.peers[box]
+	p := b.pulses[box]
 	if p == nil {
 		p = &pulse{}
-		b.peers[box] = p
+		b.pulses[box] = p
 	}
 	return p
 }
@@ -105,11 +104,11 @@ func (b *beats) peer(box ident.BoxID) *pulse {
 // hear takes a beat. A box that is new, back or restarted, and one whose word on
 // what it leads differs from ours, wakes what we share with it.
 func (b *beats) hear(from ident.BoxID, beat beat) {
-	p, now := b.peer(from), b.n.now()
+	p, now := b.peer(from), b.now()
 	fresh := p.last.IsZero() || p.boot != beat.Boot
 	if fresh {
 		p.since = now
-		b.n.log.Info("box is there", "box", from.Short())
+		b.log.Info("box is there", "box", from.Short())
 	}
 	p.last, p.heard, p.boot, p.sent, p.arrived = now, now, beat.Boot, beat.Sent, now
 	if beat.Echo != 0 {
@@ -119,17 +118,17 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	}
 	switch {
 	case fresh:
-		b.n.forgetWhole(from)
-		b.n.resendTo(from)
-		b.n.wakeShared(from, false)
-	case beat.Digest != b.n.digest(from, b.n.cfg.Box):
-		b.n.wakeLedBy(from)
+		b.loop.forgetComplete(from)
+		b.loop.resendTo(from)
+		b.loop.wakeShared(from, false)
+	case beat.Digest != b.loop.digest(from, b.cfg.Box):
+		b.loop.wakeLedBy(from)
 	}
-	if b.n.tallies.Hear(from, beat.Boot, beat.Echo != 0, beat.Tally) {
-		b.n.heedCounts(from)
+	if b.tallies.Hear(from, beat.Boot, beat.Echo != 0, beat.Tally) {
+		b.loop.heedCounts(from)
 	}
-	b.n.peers.Hear(from, time.Unix(0, beat.Sent), p.rtt)
-	if meter, ok := b.n.cfg.Net.(rttMeter); ok && p.rtt > 0 {
+	b.peers.Hear(from, time.Unix(0, beat.Sent), p.rtt)
+	if meter, ok := b.cfg.Net.(rttMeter); ok && p.rtt > 0 {
 		meter.SetRTT(from, p.rtt)
 	}
 }
@@ -137,9 +136,9 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 // digest sums up the sleeping shards that leader leads and other shares, with
 // their terms; a replica that stopped does not sleep, so that the others find
 // another leader. Both boxes compute it from what they know; a difference wakes.
-func (n *Node) digest(leader, other ident.BoxID) uint64 {
+func (l *loop) digest(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
-	for shard, g := range n.groups {
+	for shard, g := range l.groups {
 		if g.asleep && g.rep.failure() == nil && g.leaderBox() == leader && g.mem.ReplicaOf(other) != 0 {
 			shards = append(shards, shard)
 		}
@@ -149,7 +148,7 @@ func (n *Node) digest(leader, other ident.BoxID) uint64 {
 	for _, s := range shards {
 		var b [16]byte
 		binary.BigEndian.PutUint64(b[:], uint64(s))
-		binary.BigEndian.PutUint64(b[8:], n.groups[s].term)
+		binary.BigEndian.PutUint64(b[8:], l.groups[s].term)
 		h.Write(b[:])
 	}
 	return h.Sum64()
@@ -158,20 +157,20 @@ func (n *Node) digest(leader, other ident.BoxID) uint64 {
 // wakeShared wakes the shards that this box shares with another; when it fell
 // silent, only those that one of the two leads: a leader must notice that its
 // quorum is gone.
-func (n *Node) wakeShared(box ident.BoxID, silent bool) {
-	for _, g := range n.groups {
+func (l *loop) wakeShared(box ident.BoxID, silent bool) {
+	for _, g := range l.groups {
 		if g.leaderBox() == box || g.mem.ReplicaOf(box) != 0 && (!silent || g.leads()) {
 			g.touch()
 		}
 	}
 }
 
-func (n *Node) wakeLedBy(box ident.BoxID) {
-	for _, g := range n.groups {
+func (l *loop) wakeLedBy(box ident.BoxID) {
+	for _, g := range l.groups {
 		if g.leaderBox() == box {
 			g.touch()
 			shard := g.shard
-			n.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
+			l.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
 		}
 	}
 }

@@ -1,9 +1,6 @@
 package raftnode
 
 import (
-	"context"
-	"slices"
-
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
@@ -15,7 +12,7 @@ import (
 
 // missed returns the count that the log here has yet to reach; false when there is none.
 func (r *replica) missed() (entry.Position, bool) {
-	f, ok := r.n.tallies.Forgotten(r.Shard, r.ID)
+	f, ok := r.tallies.Forgotten(r.Shard, r.ID)
 	return f.Had, ok && !f.Unawaited && !r.LogEnd().Reaches(f.Had)
 }
 
@@ -31,7 +28,7 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 	default:
 		return true
 	}
-	if g.n.tallies.Awaits(from) {
+	if g.tallies.Awaits(from) {
 		g.ballots[from] = m
 		return false
 	}
@@ -43,12 +40,12 @@ func (g *group) mayElect(from ident.BoxID, m *pb.Message) bool {
 
 // leadsUnasked reports whether the group, which needed no vote, has yet to hear from a box whether its card is old.
 func (g *group) leadsUnasked(to ident.BoxID) bool {
-	return g.mem.Alone(g.id) && g.n.tallies.Awaits(to)
+	return g.mem.Alone(g.id) && g.tallies.Awaits(to)
 }
 
 // heedCounts is told that a box has said what it remembers of this one, or will not; on the loop.
-func (n *Node) heedCounts(from ident.BoxID) {
-	for _, g := range n.groups {
+func (l *loop) heedCounts(from ident.BoxID) {
+	for _, g := range l.groups {
 		g.heedCount(from)
 		if m := g.ballots[from]; m != nil {
 			delete(g.ballots, from)
@@ -60,8 +57,8 @@ func (n *Node) heedCounts(from ident.BoxID) {
 // heedCount has the only voter give way to a box that remembers more of it. It has gone on
 // at once, and may be the only one by its old card alone.
 func (g *group) heedCount(from ident.BoxID) {
-	if f, ok := g.n.tallies.Forgotten(g.shard, g.id); ok && f.By == from && g.mem.Alone(g.id) {
-		g.part(from, f.Had.Term, f.Had.Index)
+	if f, ok := g.tallies.Forgotten(g.shard, g.id); ok && f.By == from && g.mem.Alone(g.id) {
+		g.on.parted(g, from, f.Had.Term, f.Had.Index)
 	}
 }
 
@@ -71,41 +68,7 @@ func (g *group) hearOtherNumber(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.rep.leadless() < 2*apartAfter && !g.mem.Alone(g.id) {
 		return
 	}
-	if _, was := g.n.tallies.Forgotten(g.shard, id); was {
-		g.n.logGone(g)
+	if _, was := g.tallies.Forgotten(g.shard, id); was {
+		g.on.logGone(g)
 	}
-}
-
-// watchBehind ends the wait for a count that no box of the circle reaches any more.
-func (n *Node) watchBehind(ctx context.Context) {
-	for pause(ctx, debtRetry) {
-		for _, rep := range n.held() {
-			had, behind := rep.missed()
-			if !behind {
-				continue
-			}
-			if mayLead, kept := n.whoReaches(ctx, rep, had); !mayLead {
-				n.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", had.Index, "lost", !kept)
-				n.tallies.GiveUp(rep.Shard, rep.ID, !kept)
-			}
-		}
-	}
-}
-
-// whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: one that waits
-// to be healed has as much, and may be waiting for a leader itself.
-func (n *Node) whoReaches(ctx context.Context, rep *replica, had entry.Position) (mayLead, kept bool) {
-	holders, m := n.keepersOf(rep.Shard), rep.Members()
-	for _, box := range n.peers.Others() {
-		if m.ReplicaOf(box) == 0 && !slices.Contains(holders, box) {
-			continue
-		}
-		r, err := n.askLog(ctx, box, rep.Shard)
-		reaches := r.End.Reaches(had)
-		if err != nil || reaches && r.Have {
-			return true, true
-		}
-		kept = kept || reaches
-	}
-	return false, kept
 }

@@ -42,9 +42,9 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 		tb.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { log.Run(node.life) })
-	tb.Cleanup(func() { node.end(); running.Wait() })
-	rep, err := openReplica(node, 5, 1)
+	running.Go(func() { log.Run(node.lifetime) })
+	tb.Cleanup(func() { node.stop(); running.Wait() })
+	rep, err := node.lifecycle.open(5, 1)
 	if err == nil {
 		err = rep.Begin(member.Only(1, key.BoxID(), 0))
 	}
@@ -52,7 +52,7 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { rep.State.Close(); chunks.Close(); mesh.Close() })
-	s := node.Space(5)
+	s := node.spaces.Space(5)
 	tb.Cleanup(s.close)
 	for i := range n {
 		addWaiting(tb, s, i)

@@ -16,21 +16,6 @@ import (
 
 // What the only box of a circle owes, nobody will bring. So it need not wait to say which files are broken.
 
-// Broken returns the paths of the files whose newest version is known to lack bytes, by space. Where the
-// circle has another box, those stay that it told of before that one came. The caller must not change them.
-func (n *Node) Broken() map[ident.ShardID][]string {
-	alone, all := n.peers.None(), map[ident.ShardID][]string{}
-	for shard, rep := range n.held() {
-		if shard == ident.CircleShard || rep.failure() != nil {
-			continue
-		}
-		if paths := rep.debt.brokenFiles(alone); alone || len(paths) > 0 {
-			all[shard] = paths
-		}
-	}
-	return all
-}
-
 // brokenList is what brokenFiles found last.
 type brokenList struct {
 	mu      sync.Mutex // guards what follows, and is held while the state is read
@@ -90,14 +75,14 @@ func (s *Space) noteBroken() {
 
 // beyondMending counts the chunks that a state here names, and that are not here. Where others may still
 // bring them, only those count that were asked for in vain.
-func (n *Node) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) int {
-	alone, missing := n.peers.None(), map[chunk.Hash]bool{}
+func (u *upkeep) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) int {
+	alone, missing := u.peers.None(), map[chunk.Hash]bool{}
 	note := func(h chunk.Hash) {
-		if (alone || inVain[h]) && !n.cfg.Chunks.Has(h) {
+		if (alone || inVain[h]) && !u.cfg.Chunks.Has(h) {
 			missing[h] = true
 		}
 	}
-	for shard, rep := range n.held() {
+	for shard, rep := range u.replicas.all() {
 		if shard != ident.CircleShard && rep.failure() == nil && rep.debt.owes() {
 			rep.eachNeeded(ctx, note)
 		}

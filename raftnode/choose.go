@@ -25,20 +25,20 @@ type leaving struct {
 
 // choose returns the oldest of what a person has removed that makes room here. It looks at more of
 // it only while that is not enough: all may be too much for the memory.
-func (n *Node) choose(ctx context.Context, author ident.AccountID, want need) ([]leaving, error) {
-	if n.Level() < 2 {
+func (rm *room) choose(ctx context.Context, author ident.AccountID, want need) ([]leaving, error) {
+	if rm.circle.Level() < 2 {
 		return nil, ErrOldBox
 	}
-	if err := n.room.clearing.Acquire(ctx, 1); err != nil { // what is free must not grow meanwhile
+	if err := rm.clearing.Acquire(ctx, 1); err != nil { // what is free must not grow meanwhile
 		return nil, err
 	}
-	defer n.room.clearing.Release(1)
-	for limit := 1024; n.cfg.Chunks.Lacks(want.step) > 0; limit *= 8 {
-		rows, err := n.removedBy(author, limit)
+	defer rm.clearing.Release(1)
+	for limit := 1024; rm.cfg.Chunks.Lacks(want.step) > 0; limit *= 8 {
+		rows, err := rm.removedBy(author, limit)
 		if err != nil || len(rows) == 0 {
 			return nil, cmp.Or(err, errNoRoom)
 		}
-		chosen, err := n.chooseAmong(ctx, rows, want)
+		chosen, err := rm.chooseAmong(ctx, rows, want)
 		if len(rows) < limit || !errors.Is(err, errNoRoom) && !errors.Is(err, ErrRoomLater) {
 			return chosen, err
 		}
@@ -47,9 +47,9 @@ func (n *Node) choose(ctx context.Context, author ident.AccountID, want need) ([
 }
 
 // chooseAmong returns the first rows that make room.
-func (n *Node) chooseAmong(ctx context.Context, rows []leaving, want need) (chosen []leaving, err error) {
+func (rm *room) chooseAmong(ctx context.Context, rows []leaving, want need) (chosen []leaving, err error) {
 	var scale garbage.Scale
-	reps := n.held()
+	reps := rm.replicas.all()
 	for _, row := range rows {
 		rep := reps[row.Space]
 		if rep == nil {
@@ -61,19 +61,19 @@ func (n *Node) chooseAmong(ctx context.Context, rows []leaving, want need) (chos
 		}
 		scale.Add(thing)
 	}
-	silent, err := n.survey(ctx, scale.Needed)
+	silent, err := rm.roots.survey(ctx, scale.Needed)
 	if err != nil {
 		return nil, err
 	}
 	var leased int64
-	first, frees := scale.Choose(n.cfg.Chunks.Lacks(want.step), func(h chunk.Hash) int64 {
-		if n.cfg.Chunks.LeasedTo(h)&silent != 0 {
-			leased += n.cfg.Chunks.SizeOf(h)
+	first, frees := scale.Choose(rm.cfg.Chunks.Lacks(want.step), func(h chunk.Hash) int64 {
+		if rm.cfg.Chunks.LeasedTo(h)&silent != 0 {
+			leased += rm.cfg.Chunks.SizeOf(h)
 			return 0
 		}
-		return n.cfg.Chunks.SizeOf(h)
+		return rm.cfg.Chunks.SizeOf(h)
 	})
-	switch lacks := n.cfg.Chunks.Lacks(want.all); {
+	switch lacks := rm.cfg.Chunks.Lacks(want.all); {
 	case frees+leased < lacks:
 		return nil, errNoRoom
 	case frees < lacks:
@@ -86,14 +86,14 @@ func (n *Node) chooseAmong(ctx context.Context, rows []leaving, want need) (chos
 }
 
 // removedBy returns the oldest of what was removed in the spaces here that a person has alone.
-func (n *Node) removedBy(author ident.AccountID, limit int) (rows []leaving, err error) {
+func (rm *room) removedBy(author ident.AccountID, limit int) (rows []leaving, err error) {
 	var spaces []directory.Space
-	err = n.Directory(func(v directory.View) error {
+	err = rm.circle.Directory(func(v directory.View) error {
 		spaces = v.Spaces()
 		return nil
 	})
 	for _, space := range spaces {
-		rep := n.replica(space.ID)
+		rep := rm.replicas.get(space.ID)
 		if err != nil || rep == nil || space.Owner != author || len(space.Members) > 0 {
 			continue
 		}
@@ -122,7 +122,7 @@ func (r *replica) thing(ctx context.Context, node catalog.NodeID, see func(manif
 		return nil
 	})
 	for i := 0; i < len(chunked) && err == nil; i++ {
-		err = r.n.walk(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
+		err = r.contents.walk(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
 	}
 	return t, err
 }

@@ -16,18 +16,18 @@ const (
 )
 
 // clearAway removes garbage at once, unless so many bytes have room.
-func (n *Node) clearAway(ctx context.Context, bytes int64) error {
-	if err := n.room.clearing.Acquire(ctx, 1); err != nil {
+func (rm *room) clearAway(ctx context.Context, bytes int64) error {
+	if err := rm.clearing.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer n.room.clearing.Release(1)
-	for try := 0; try < 3 && n.cfg.Chunks.Lacks(bytes) > 0; try++ {
-		spared, err := n.care.garbage.Clear(ctx, n.survey)
+	defer rm.clearing.Release(1)
+	for try := 0; try < 3 && rm.cfg.Chunks.Lacks(bytes) > 0; try++ {
+		spared, err := rm.upkeep.garbage.Clear(ctx, rm.roots.survey)
 		if err != nil {
 			return err
 		}
-		if n.cfg.Chunks.Lacks(bytes) > 0 {
-			n.trimStates(ctx)
+		if rm.cfg.Chunks.Lacks(bytes) > 0 {
+			rm.trimStates(ctx)
 		}
 		if spared == 0 { // else whoever looked at them may have let go by now
 			break
@@ -37,8 +37,8 @@ func (n *Node) clearAway(ctx context.Context, bytes int64) error {
 }
 
 // trimStates gives back the room of small files that have ended: their bytes lay in the states.
-func (n *Node) trimStates(ctx context.Context) {
-	for shard, rep := range n.held() {
+func (rm *room) trimStates(ctx context.Context) {
+	for shard, rep := range rm.replicas.all() {
 		if shard == ident.CircleShard || rep.trimmed.Swap(true) {
 			continue
 		}
@@ -50,7 +50,7 @@ func (n *Node) trimStates(ctx context.Context) {
 		end()
 		if rep.untrimmable.Store(err != nil); err != nil {
 			rep.trimmed.Store(errors.Is(err, errors.ErrUnsupported))
-			n.log.Info("state keeps its size", "shard", shard, "err", err)
+			rm.log.Info("state keeps its size", "shard", shard, "err", err)
 		}
 	}
 }
@@ -59,26 +59,26 @@ func (n *Node) trimStates(ctx context.Context) {
 func (r *replica) purged() {
 	r.trimmed.Store(false)
 	r.debt.recheck()
-	r.n.clearSoon()
+	r.on.wantsRoom()
 }
 
 // clearSoon has garbage go if the disk is tight.
-func (n *Node) clearSoon() {
+func (rm *room) clearSoon() {
 	select {
-	case n.room.wanted <- struct{}{}:
+	case rm.wanted <- struct{}{}:
 	default:
 	}
 }
 
 // keepClearing does so, and tries ever more seldom while nothing may go or a box is silent.
 // It takes half of the time at most.
-func (n *Node) keepClearing(ctx context.Context) error {
+func (rm *room) keepClearing(ctx context.Context) {
 	var again <-chan time.Time
 	for wait := time.Second; ; {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-n.room.wanted:
+			return
+		case <-rm.wanted:
 			wait = time.Second
 			pause(ctx, wait) // what was written a moment ago is still on its way somewhere
 		case <-again:
@@ -86,9 +86,9 @@ func (n *Node) keepClearing(ctx context.Context) error {
 		}
 		began := time.Now()
 		again = nil
-		n.room.missed.Store(false)
-		if err := n.clearAway(ctx, tightBytes); err != nil || n.room.missed.Load() {
-			n.log.Debug("garbage stays", "err", err)
+		rm.roots.missed.Store(false)
+		if err := rm.clearAway(ctx, tightBytes); err != nil || rm.roots.missed.Load() {
+			rm.log.Debug("garbage stays", "err", err)
 			again = time.After(wait)
 		}
 		pause(ctx, time.Since(began))

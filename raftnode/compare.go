@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"context"
 	"errors"
 	"hash/crc32"
 	"slices"
@@ -31,7 +32,7 @@ func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {
 	case pb.MsgApp, pb.MsgSnap:
 		index, twin := g.firstDifference(m)
 		if twin || index != 0 && index <= g.rep.Applied() {
-			g.part(from, m.GetTerm(), m.GetCommit())
+			g.on.parted(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
 		return index == 0 || index > st.GetCommit() // else it comes again, when that is applied
@@ -45,8 +46,8 @@ func (g *group) mayHave(m *pb.Message) bool {
 	if !g.leads() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.tail {
 		return true
 	}
-	if g.n.tallies.On() { // a box of level 1 would say so to every leader
-		g.n.leapTerm(g.rep, vouchCall{Replica: ident.ReplicaID(m.GetFrom())})
+	if g.tallies.On() { // a box of level 1 would say so to every leader
+		g.loop.leapTerm(g.rep, vouchCall{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
 }
@@ -143,7 +144,7 @@ func (r *replica) followedBy(path string) error {
 	defer theirs.Close()
 	return r.State.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
-			if !r.n.machine.View(t).Follows(r.n.machine.View(m)) || !(catalog.View{Reader: t}).Follows(catalog.View{Reader: m}) {
+			if !r.machine.View(t).Follows(r.machine.View(m)) || !(catalog.View{Reader: t}).Follows(catalog.View{Reader: m}) {
 				return errParted
 			}
 			return nil
@@ -175,13 +176,13 @@ func (g *group) hearSum(id ident.ReplicaID, told stateSum) {
 // compared reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
 func (g *group) compared(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
-	return id == g.id || g.like[id].same || !g.n.tallies.On()
+	return id == g.id || g.like[id].same || !g.tallies.On()
 }
 
 // toCompare reports whether the state here has changed since that of a replica was found to be the same.
 func (g *group) toCompare(id ident.ReplicaID) bool {
 	l := g.like[id]
-	return g.n.tallies.On() && (!l.same || l.told.Index != g.rep.Applied())
+	return g.tallies.On() && (!l.same || l.told.Index != g.rep.Applied())
 }
 
 // verdict returns the sum that a replica should have told, zero when it did. Where most voters
@@ -201,6 +202,29 @@ func (g *group) verdict(id ident.ReplicaID) stateSum {
 // hearVerdict takes it from a box.
 func (g *group) hearVerdict(from ident.BoxID, v stateSum) {
 	if own := g.sumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
-		g.part(from, g.term, v.Index)
+		g.on.parted(g, from, g.term, v.Index)
+	}
+}
+
+// offerDropped offers the writes again that raft is about to take out of the log here. It believes that
+// nobody was answered; but their leader may have been, by this box, and have forgotten. They count once.
+func (g *group) offerDropped(m *pb.Message) {
+	from := g.rep.Applied() + 1
+	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
+		if len(entries) == 0 {
+			return
+		}
+		from = entries[0].GetIndex()
+	}
+	var ws []catalog.Write
+	_ = g.rep.Entries(from, func(e *pb.Entry) error { // what cannot be read, its author may have
+		if w, ok := entry.WriteOf(e); ok && w.Op.Kind != catalog.Tidy {
+			ws = append(ws, w)
+		}
+		return nil
+	})
+	// mutant: drop what raft takes back
+	if len(ws) > 0 {
+		g.spawn(func(context.Context) { g.on.dropped(g.shard, ws) })
 	}
 }

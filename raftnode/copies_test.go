@@ -73,7 +73,7 @@ func TestANewLeadersSnapshotTakesThePlaceOfOneThatStalls(t *testing.T) {
 		n.mesh.Join(old)
 		n.mesh.Join(fresh)
 		n.mesh.Cut(old, n.cfg.Box)
-		if err := n.begin(t.Context(), 7, 4, nil); err != nil {
+		if err := n.lifecycle.begin(t.Context(), 7, 4, nil); err != nil {
 			t.Fatal(err)
 		}
 		snap := func(from ident.BoxID, term uint64) *pb.Message {
@@ -87,11 +87,11 @@ func TestANewLeadersSnapshotTakesThePlaceOfOneThatStalls(t *testing.T) {
 				},
 			}
 		}
-		n.do(func() { n.groups[7].step(old, snap(old, 5)) })
-		n.do(func() { n.groups[7].step(fresh, snap(fresh, 6)) })
+		n.do(func() { n.loop.groups[7].step(old, snap(old, 5)) })
+		n.do(func() { n.loop.groups[7].step(fresh, snap(fresh, 6)) })
 		synctest.Wait()
 		n.do(func() {
-			if f := n.groups[7].fetch; n.groups[7].intake != fetching || f.from != fresh {
+			if f := n.loop.groups[7].fetch; n.loop.groups[7].intake != fetching || f.from != fresh {
 				t.Errorf("it is not fetched from the new leader: %+v", f)
 			}
 		})
@@ -103,7 +103,7 @@ func TestABoxThatLacksTheChunksDoesNotSayThatItHoldsThem(t *testing.T) {
 		n.shard(7)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if holders, err := n.Space(7).spread(ctx, fileOf("owed").Content); err == nil {
+		if holders, err := n.spaces.Space(7).spread(ctx, fileOf("owed").Content); err == nil {
 			t.Errorf("held by %v: nobody has the bytes", holders)
 		}
 	})

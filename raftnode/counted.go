@@ -1,47 +1,41 @@
 package raftnode
 
-import (
-	"context"
-	"os"
-
-	"redhen/provision/ident"
-	"redhen/provision/statedir"
-)
+import "redhen/provision/ident"
 
 // askCounted asks the other holders of every shard whose placement does not name
 // the replica here any more whether it is still counted: a replica that is removed
 // while it is away, or that never hears of the commit of its removal, would stay
 // for ever, answer with old state and wait for a leader that does not know it. What
 // could not be made of the placements is tried again, too.
-func (n *Node) askCounted() {
-	if len(n.unbegun) > 0 {
-		n.followCircle()
+func (l *loop) askCounted() {
+	if len(l.unbegun) > 0 {
+		l.on.follow()
 	}
-	for shard, g := range n.groups {
+	for shard, g := range l.groups {
 		if g.standing != unplaced {
 			continue
 		}
 		q := askCounted{shard, g.id, g.rep.Applied(), g.unled}
-		for _, box := range n.holders(shard) {
-			if n.beats.alive(box) {
-				n.post(box, func(f *frame) { f.Count = append(f.Count, q) }, 32)
+		for _, box := range l.circle.holders(shard) {
+			if l.beats.alive(box) {
+				l.post(box, func(f *frame) { f.Count = append(f.Count, q) }, 32)
 			}
 		}
 	}
 }
 
-func (n *Node) hearCounts(from ident.BoxID, f frame) {
+func (l *loop) hearCounts(from ident.BoxID, f frame) {
 	for _, q := range f.Count {
-		if g := n.groups[q.Shard]; g != nil && g.removed(from, q) {
+		if g := l.groups[q.Shard]; g != nil && g.removed(from, q) {
 			t := tellGone{q.Shard, q.From}
-			n.post(from, func(f *frame) { f.Gone = append(f.Gone, t) }, 32)
+			l.post(from, func(f *frame) { f.Gone = append(f.Gone, t) }, 32)
 		}
 	}
 	for _, t := range f.Gone {
-		g := n.groups[t.Shard]
+		g := l.groups[t.Shard]
 		if g != nil && g.id == t.To && g.standing == unplaced {
 			move(&g.standing, gone)
-			n.followCircle()
+			l.on.follow()
 		}
 	}
 }
@@ -60,30 +54,6 @@ func (g *group) place(named bool) {
 		move(&g.standing, placed)
 	case !named && g.standing == placed:
 		move(&g.standing, unplaced)
-		g.unled = g.n.tallies.On() && (g.lead == 0 || g.leaderless() || g.mem.Alone(g.id))
+		g.unled = g.tallies.On() && (g.lead == 0 || g.leaderless() || g.mem.Alone(g.id))
 	}
-}
-
-// leaveUnled gives a replica up when the others have all that it has, and makes it a branch otherwise; on the loop.
-func (n *Node) leaveUnled(g *group) {
-	move(&g.standing, outgoing)
-	rep := g.rep
-	n.spawn(func(context.Context) {
-		for n.fetchCopy(rep.life, rep.Shard, n.holders(rep.Shard), 0) != nil {
-			if !pause(rep.life, debtRetry) {
-				return
-			}
-		}
-		err := rep.followedBy(n.folder.ShardPath(rep.Shard, statedir.DotTheirs))
-		n.mail.put(func() {
-			if err != nil || rep.LogEnd() != rep.StateEnd() {
-				n.finishEra(rep)
-			} else if n.groupOf(rep) != nil {
-				g.unled = false
-				move(&g.standing, gone)
-				_ = os.Remove(n.folder.ShardPath(rep.Shard, statedir.DotTheirs)) // else the next start does
-				n.followCircle()
-			}
-		})
-	})
 }

@@ -45,7 +45,7 @@ func newDebt(rep *replica) *debt { return &debt{rep: rep, wake: make(chan struct
 
 // expect notes a content that the entry at index brings.
 func (d *debt) expect(index uint64, c *manifest.Content, holders []ident.BoxID) {
-	if c == nil || len(c.Chunks) == 0 || d.rep.n.hasAll(c.Chunks) && c.Depth == 0 {
+	if c == nil || len(c.Chunks) == 0 || d.rep.contents.hasAll(c.Chunks) && c.Depth == 0 {
 		return
 	}
 	d.mu.Lock()
@@ -54,7 +54,7 @@ func (d *debt) expect(index uint64, c *manifest.Content, holders []ident.BoxID) 
 	d.mu.Unlock()
 	d.kick()
 	if first {
-		d.rep.n.mail.put(func() { d.rep.n.tellWhole(d.rep) })
+		d.rep.mail.put(func() { d.rep.loop.tellComplete(d.rep) })
 	}
 }
 
@@ -175,14 +175,14 @@ func (d *debt) look() bool {
 	var missing []owed
 	err := d.rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).Contents() {
-			if len(c.Chunks) > 0 && (c.Depth > 0 || !d.rep.n.hasAll(c.Chunks)) {
+			if len(c.Chunks) > 0 && (c.Depth > 0 || !d.rep.contents.hasAll(c.Chunks)) {
 				missing = append(missing, owed{content: c})
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		d.rep.n.trouble(d.rep.Shard, err)
+		d.rep.health.trouble(d.rep.Shard, err)
 		return false
 	}
 	d.mu.Lock()
@@ -202,7 +202,7 @@ func (d *debt) pay(ctx context.Context) bool {
 	for i, o := range queue {
 		if err := d.fetch(ctx, o); err != nil {
 			if errors.Is(err, chunk.ErrFull) && !o.old {
-				d.rep.n.clearSoon()
+				d.rep.on.wantsRoom()
 			}
 			o.old = true
 			left = append(left, o)
@@ -210,7 +210,7 @@ func (d *debt) pay(ctx context.Context) bool {
 				left = append(left, queue[i+1:]...)
 				break
 			}
-			d.rep.n.log.Debug("chunks owed", "shard", d.rep.Shard, "err", err)
+			d.rep.log.Debug("chunks owed", "shard", d.rep.Shard, "err", err)
 		}
 	}
 	d.mu.Lock()
@@ -219,87 +219,47 @@ func (d *debt) pay(ctx context.Context) bool {
 	done := len(d.queue) == 0
 	d.mu.Unlock()
 	if done && len(queue) > 0 {
-		d.rep.n.log.Info("chunks complete", "shard", d.rep.Shard, "contents", len(queue))
+		d.rep.log.Info("chunks complete", "shard", d.rep.Shard, "contents", len(queue))
 	}
 	d.rep.changed()
-	d.rep.n.mail.put(func() { d.rep.n.tellWhole(d.rep) })
+	d.rep.mail.put(func() { d.rep.loop.tellComplete(d.rep) })
 	return len(left) == 0
 }
 
 // fetch brings all chunks of a content here.
 func (d *debt) fetch(ctx context.Context, o owed) error {
-	n := d.rep.n
-	if o.old && n.room.promised() {
+	r := d.rep
+	if o.old && r.on.roomPromised() {
 		return chunk.ErrFull
 	}
-	if o.old && n.lacksRoomFor(o.content) { // else it would cross the line again and again
+	if o.old && r.contents.lacksRoomFor(o.content) { // else it would cross the line again and again
 		return chunk.ErrFull
 	}
-	from := n.sources(d.rep.Shard, o.holders)
+	from := r.circle.sources(d.rep.Shard, o.holders)
 	if o.content.Depth > 0 { // first those that list the others
-		if err := n.bring(ctx, from, o.content.Chunks); err != nil {
+		if err := r.contents.bring(ctx, from, o.content.Chunks); err != nil {
 			return err
 		}
 	}
 	var batch []chunk.Hash
-	for h, err := range manifest.Walk(ctx, o.content, n.getLocal) {
+	for h, err := range manifest.Walk(ctx, o.content, r.contents.getLocal) {
 		if err != nil {
 			return err
 		}
 		if batch = append(batch, h); len(batch) == debtBatch {
-			if err := n.bring(ctx, from, batch); err != nil {
+			if err := r.contents.bring(ctx, from, batch); err != nil {
 				return err
 			}
 			batch = batch[:0]
 		}
 	}
-	return n.bring(ctx, from, batch)
-}
-
-// lacksRoomFor reports whether a content is not here, and no more of it fits.
-func (n *Node) lacksRoomFor(c manifest.Content) bool {
-	return n.cfg.Chunks.Lacks(min(c.Size, chunk.Size)) > 0 && !(n.hasAll(c.Chunks) && n.hasBytes(&c))
-}
-
-// bring fetches the chunks of a list that are not here.
-func (n *Node) bring(ctx context.Context, from []ident.BoxID, hs []chunk.Hash) error {
-	missing := slices.DeleteFunc(slices.Clone(hs), n.cfg.Chunks.Has)
-	if len(missing) == 0 {
-		return nil
-	}
-	return n.exchange.Fetch(ctx, from, missing, func(chunk.Hash) {})
-}
-
-func (n *Node) hasAll(hs []chunk.Hash) bool {
-	for _, h := range hs {
-		if !n.cfg.Chunks.Has(h) {
-			return false
-		}
-	}
-	return true
-}
-
-// getLocal reads a chunk of this box.
-func (n *Node) getLocal(_ context.Context, h chunk.Hash) ([]byte, error) {
-	return n.cfg.Chunks.Get(h)
-}
-
-// sources lists the boxes to fetch from: those that are known to have it, then
-// everybody who holds the shard.
-func (n *Node) sources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {
-	var from []ident.BoxID
-	for _, b := range append(slices.Clone(first), n.holders(shard)...) {
-		if b != n.cfg.Box && !slices.Contains(from, b) {
-			from = append(from, b)
-		}
-	}
-	return from
+	return r.contents.bring(ctx, from, batch)
 }
 
 // replaced is told that a snapshot took the place of a replica's state.
-func (n *Node) replaced(r *replica) {
+func (r *replica) replaced() {
 	if r.Shard == ident.CircleShard {
-		n.circleNews()
+		r.on.circleNews()
 		return
 	}
 	r.debt.rescan()

@@ -13,27 +13,33 @@ import (
 	"redhen/raftnode/disk"
 )
 
+// diary tells people, by rows in the circle's diary, what has happened to their files at this box.
+type diary struct {
+	*base
+	settler *settler
+
+	untold untold
+}
+
 // maxLossRows is how many rows of the diary name what a state has lost.
 const maxLossRows = 20
 
 // heedLoss counts the note of a replica that begins to run among Damaged, and has the diary tell of it, once.
-func (n *Node) heedLoss(rep *replica) {
-	if !disk.Exists(n.folder.ShardPath(rep.Shard, statedir.DotLoss)) {
+func (dy *diary) heedLoss(rep *replica) {
+	if !disk.Exists(dy.folder.ShardPath(rep.Shard, statedir.DotLoss)) {
 		return
 	}
-	when, lost := n.folder.Loss(rep.Shard)
-	d := DamagedJournal{Space: rep.Shard, File: filepath.Base(n.folder.ShardPath(rep.Shard, statedir.DotLoss)), Lost: lost, branch: true}
-	n.mu.Lock()
-	n.damaged = append(slices.DeleteFunc(n.damaged, func(old DamagedJournal) bool { return old.File == d.File }), d)
-	n.mu.Unlock()
-	n.untilTold(func(ctx context.Context) error { return n.tellLoss(ctx, rep.Shard, when, lost) })
+	when, lost := dy.folder.Loss(rep.Shard)
+	d := DamagedJournal{Space: rep.Shard, File: filepath.Base(dy.folder.ShardPath(rep.Shard, statedir.DotLoss)), Lost: lost, branch: true}
+	dy.health.keptAside(d)
+	dy.untilTold(func(ctx context.Context) error { return dy.tellLoss(ctx, rep.Shard, when, lost) })
 }
 
 // untilTold has the diary told something once the Node runs, in as many tries as that takes.
-func (n *Node) untilTold(tell func(context.Context) error) {
-	n.spawn(func(ctx context.Context) {
+func (dy *diary) untilTold(tell func(context.Context) error) {
+	dy.spawn(func(ctx context.Context) {
 		select {
-		case <-n.started:
+		case <-dy.started:
 		case <-ctx.Done():
 		}
 		for ctx.Err() == nil && tell(ctx) != nil {
@@ -42,33 +48,49 @@ func (n *Node) untilTold(tell func(context.Context) error) {
 	})
 }
 
-// whose returns the owner of a space; for the circle's records, the keeper. Empty: nobody.
-func (n *Node) whose(ctx context.Context, shard ident.ShardID) (who ident.AccountID, err error) {
-	ctx, end := context.WithTimeout(ctx, offerFor) // the replica for which Recall waits may be replaced
-	defer end()
-	if err := n.Recall(ctx); err != nil {
-		return "", err
-	}
-	err = n.Directory(func(v directory.View) error {
-		space, _ := v.Space(shard)
-		if who = space.Owner; shard == ident.CircleShard && v.Roster() != nil {
-			box, _ := v.Roster().Box(n.cfg.Box)
-			who = box.Keeper
-		}
-		return nil
-	})
-	return who, err
-}
-
-func (n *Node) tellLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
+func (dy *diary) tellLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
 	row := directory.Loss{Space: shard}
-	row.Whose, err = n.whose(ctx, shard)
+	row.Whose, err = dy.circle.whose(ctx, shard)
 	for i := 0; err == nil && row.Whose != "" && i < maxLossRows && (i == 0 || len(lost) > 0); i++ {
 		some := min(len(lost), directory.MaxLoss)
 		if row.Paths, lost = lost[:some], lost[some:]; i == maxLossRows-1 {
 			row.More = len(lost)
 		}
-		_, err = n.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, shard, when, i)), Diary: row.Entry()})
+		_, err = dy.settler.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, shard, when, i)), Diary: row.Entry()})
+	}
+	return err
+}
+
+// tellNotSent has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
+// The diary needs the friends, who may be away for many starts: each says it under the same ID.
+func (dy *diary) tellNotSent(ctx context.Context, d DamagedJournal) error {
+	row := directory.Named{Fate: directory.NotSent, Names: slices.Compact(slices.Sorted(slices.Values(d.Lost)))}
+	if row.Names = slices.DeleteFunc(row.Names, func(name string) bool { return name == "" }); len(row.Names) == 0 {
+		return nil
+	}
+	var err error
+	if row.Whose, err = dy.circle.whose(ctx, d.Space); err == nil && row.Whose != "" {
+		_, err = dy.settler.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, dy.cfg.Box, d.File)), Diary: row.Entry()})
+	}
+	return err
+}
+
+// switched is told that a space has converted all its names, and has the diary tell its owner which got a
+// number. Every replica says so, under one ID.
+func (dy *diary) switched(shard ident.ShardID, v catalog.View) {
+	dy.log.Info("space has switched", "shard", shard)
+	var row directory.Numbered
+	if row.Paths, row.More = v.Numbered(directory.MaxNumbered); len(row.Paths) == 0 {
+		return
+	}
+	id := catalog.Digest{}.And(fmt.Append(nil, shard, row.Paths))
+	dy.untilTold(func(ctx context.Context) error { return dy.tellNumbered(ctx, shard, id, row) })
+}
+
+func (dy *diary) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row directory.Numbered) (err error) {
+	row.Whose, err = dy.circle.whose(ctx, shard)
+	if err == nil && row.Whose != "" {
+		_, err = dy.settler.Command(ctx, directory.Command{ID: id, Diary: row.Entry()})
 	}
 	return err
 }

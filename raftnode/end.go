@@ -42,8 +42,8 @@ var errEnding = errors.New("the replica is ending already")
 // errUnhealed marks the trouble of a step that is tried again: the disk may be full.
 var errUnhealed = errors.New("not healed yet")
 
-// endReplica ends a replica; on the loop.
-func (n *Node) endReplica(rep *replica, e exit) {
+// end ends a replica; on the loop.
+func (lc *lifecycle) end(rep *replica, e exit) {
 	if e.then == nil {
 		e.then = func(error) {}
 	}
@@ -52,22 +52,22 @@ func (n *Node) endReplica(rep *replica, e exit) {
 		e.then(errEnding)
 		return
 	case phase.waits():
-		n.spawn(rep.run) // it has no applier yet
+		lc.spawn(rep.run) // it has no applier yet
 	}
-	delete(n.groups, rep.Shard)
+	delete(lc.loop.groups, rep.Shard)
 	rep.enter(ending)
 	if e.fate == removed {
-		n.remove(rep)
+		lc.remove(rep)
 		e.then(nil)
 		return
 	}
-	n.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
-		rep.work.put(func() { n.lastSteps(rep, e) })
+	lc.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
+		rep.work.put(func() { lc.lastSteps(rep, e) })
 	}})
 }
 
 // lastSteps is the applier's part.
-func (n *Node) lastSteps(rep *replica, e exit) {
+func (lc *lifecycle) lastSteps(rep *replica, e exit) {
 	var err error
 	if e.steps != nil {
 		err = e.steps()
@@ -75,44 +75,44 @@ func (n *Node) lastSteps(rep *replica, e exit) {
 	next := cmp.Or(e.as, rep.ID)
 	switch {
 	case err != nil && e.fatal:
-		n.mail.put(func() {
-			n.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, next, err))
+		lc.mail.put(func() {
+			lc.loop.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, next, err))
 			e.then(err)
 		})
 	case err != nil: // the disk is full, perhaps
-		n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
-		n.mail.put(func() { e.then(err) })
+		lc.health.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
+		lc.mail.put(func() { e.then(err) })
 		if disk.Exists(rep.Path) {
 			next = rep.ID
 		}
 		if pause(rep.life, cmp.Or(e.retryAfter, debtRetry)) { // readers here miss nothing meanwhile
-			n.succeed(rep, next, func(error) {})
+			lc.succeed(rep, next, func(error) {})
 		}
 	case e.fate == retired:
-		n.mail.put(func() { e.then(n.retire(rep)) })
+		lc.mail.put(func() { e.then(lc.retire(rep)) })
 	default:
-		n.succeed(rep, next, e.then)
+		lc.succeed(rep, next, e.then)
 	}
 }
 
 // succeed opens the replica that follows, as often as that takes, and has the loop put it in the place of rep. It is
 // the applier's last work: to restore a state may take minutes.
-func (n *Node) succeed(rep *replica, id ident.ReplicaID, then func(error)) {
+func (lc *lifecycle) succeed(rep *replica, id ident.ReplicaID, then func(error)) {
 	if err := rep.State.Close(); err != nil {
-		n.log.Warn("close state", "shard", rep.Shard, "err", err)
+		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
 	}
-	for wait := time.Duration(0); pause(n.life, wait); {
-		if rep.Shard != ident.CircleShard && errors.Is(n.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
+	for wait := time.Duration(0); pause(lc.lifetime, wait); {
+		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
 			wait = retryMin // a space is restored with the circle's records
 			continue
 		}
-		fresh, err := openReplica(n, rep.Shard, id)
+		fresh, err := lc.open(rep.Shard, id)
 		if err != nil {
-			n.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
+			lc.health.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
 			wait = restoreRetry
 			continue
 		}
-		if await(n.life, n.mail, func(done func(error)) { then(n.replace(rep, fresh)); done(nil) }) != nil {
+		if await(lc.lifetime, lc.mail, func(done func(error)) { then(lc.replace(rep, fresh)); done(nil) }) != nil {
 			fresh.State.Close() // the loop has ended
 		}
 		return
@@ -120,55 +120,51 @@ func (n *Node) succeed(rep *replica, id ident.ReplicaID, then func(error)) {
 }
 
 // replace is on the loop.
-func (n *Node) replace(rep, fresh *replica) error {
-	n.mu.Lock()
-	n.replicas[rep.Shard] = fresh
-	n.mu.Unlock()
+func (lc *lifecycle) replace(rep, fresh *replica) error {
+	lc.replicas.put(fresh)
 	rep.enter(ended)
-	if err := n.startGroup(fresh); err != nil {
-		n.trouble(rep.Shard, err)
+	if err := lc.start(fresh); err != nil {
+		lc.health.trouble(rep.Shard, err)
 		return err
 	}
 	for _, over := range []error{errUnhealed, kv.ErrDamaged, kv.ErrClosed} {
-		n.overcome(rep.Shard, over)
+		lc.health.overcome(rep.Shard, over)
 	}
 	rep.changed()
-	n.followCircle() // what it said of the shard meanwhile was not done
+	lc.on.follow() // what it said of the shard meanwhile was not done
 	return nil
 }
 
 // retire makes the state a branch; on the loop. Where that fails, the box stops.
-func (n *Node) retire(rep *replica) error {
+func (lc *lifecycle) retire(rep *replica) error {
 	if err := rep.Retire(); err != nil {
-		n.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
+		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
 		return err
 	}
-	n.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
-	n.release(rep, func() {
-		if err := n.openBranch(rep.BranchPath()); err != nil {
-			n.trouble(rep.Shard, err)
+	lc.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
+	lc.release(rep, func() {
+		if err := lc.branches.open(rep.BranchPath()); err != nil {
+			lc.health.trouble(rep.Shard, err)
 		}
 	})
-	n.followCircle()
+	lc.on.follow()
 	return nil
 }
 
 // remove is on the loop.
-func (n *Node) remove(rep *replica) {
-	n.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
-	n.release(rep, func() {
+func (lc *lifecycle) remove(rep *replica) {
+	lc.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
+	lc.release(rep, func() {
 		if err := errors.Join(rep.State.Close(), rep.Remove()); err != nil {
-			n.log.Warn("remove state", "shard", rep.Shard, "err", err)
+			lc.log.Warn("remove state", "shard", rep.Shard, "err", err)
 		}
 	})
 }
 
 // release forgets a replica and its log, and leaves the rest to its applier.
-func (n *Node) release(rep *replica, rest func()) {
-	n.mu.Lock()
-	delete(n.replicas, rep.Shard)
-	n.mu.Unlock()
-	n.cfg.Log.Forget(rep.Shard)
+func (lc *lifecycle) release(rep *replica, rest func()) {
+	lc.replicas.remove(rep.Shard)
+	lc.cfg.Log.Forget(rep.Shard)
 	rep.work.put(rest)
 	rep.enter(ended)
 }

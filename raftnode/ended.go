@@ -28,7 +28,7 @@ type endedNote struct {
 const maxEndedNote = 64 // bytes
 
 // watchEnded counts the days of ended spaces at every box, since any may lead when they are over.
-func (n *Node) watchEnded(ctx context.Context) {
+func (sw *steward) watchEnded(ctx context.Context) {
 	tick := time.NewTicker(endedEvery)
 	defer tick.Stop()
 	for {
@@ -38,74 +38,64 @@ func (n *Node) watchEnded(ctx context.Context) {
 		case <-tick.C:
 		}
 		var ended []directory.Space
-		_ = n.Directory(func(v directory.View) error { // without a circle there are none
+		_ = sw.circle.Directory(func(v directory.View) error { // without a circle there are none
 			ended = slices.DeleteFunc(v.Spaces(), func(s directory.Space) bool { return s.Ended == 0 })
 			return nil
 		})
 		for _, s := range ended {
-			if err := n.removeIfDue(ctx, s); err != nil && ctx.Err() == nil {
-				n.log.Warn("ended space", "shard", s.ID, "err", err)
+			if err := sw.removeIfDue(ctx, s); err != nil && ctx.Err() == nil {
+				sw.log.Warn("ended space", "shard", s.ID, "err", err)
 			}
 		}
 	}
 }
 
-func (n *Node) removeIfDue(ctx context.Context, s directory.Space) error {
-	path, now := n.folder.ShardPath(s.ID, statedir.DotEnded), n.care.clock.Now()
+func (sw *steward) removeIfDue(ctx context.Context, s directory.Space) error {
+	path, now := sw.folder.ShardPath(s.ID, statedir.DotEnded), sw.upkeep.clock.Now()
 	var note endedNote
 	if b, ok := onefile.Checked(path, maxEndedNote); !ok || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
 		return onefile.Keep(path, wire.MustMarshal(endedNote{s.Version, now}))
 	}
-	if rep := n.replica(ident.CircleShard); rep == nil || !rep.leads() || now-note.Running < n.cfg.EndedFor.Milliseconds() {
+	if rep := sw.replicas.get(ident.CircleShard); rep == nil || !rep.leads() || now-note.Running < sw.cfg.EndedFor.Milliseconds() {
 		return nil
 	}
 	ctx, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	_, err := n.Command(ctx, directory.Command{RemoveSpace: &directory.RemoveSpace{Space: s.ID, If: s.Version}})
+	_, err := sw.settler.Command(ctx, directory.Command{RemoveSpace: &directory.RemoveSpace{Space: s.ID, If: s.Version}})
 	return err // it is refused where somebody undid the end just now
 }
 
-// removed reports whether the circle has removed a space for good.
-func (n *Node) removed(shard ident.ShardID) (removed bool) {
-	_ = n.Directory(func(v directory.View) error { // without a circle none was
-		removed = v.Removed(shard)
-		return nil
-	})
-	return removed
-}
-
-// dropRemoved takes a step for each space that was removed for good. It returns those of which nothing is left here,
-// and is given them the next time. Its caller is bringBranches, so that no branch fills a journal meanwhile.
-func (n *Node) dropRemoved(ctx context.Context, dropped map[ident.ShardID]bool) map[ident.ShardID]bool {
+// dropRemoved takes a step for each space that was removed for good. No branch may fill a journal meanwhile.
+func (sw *steward) dropRemoved(ctx context.Context) {
 	var removed []ident.ShardID
-	_ = n.Directory(func(v directory.View) error { // without a circle there are none
+	_ = sw.circle.Directory(func(v directory.View) error { // without a circle there are none
 		removed = v.RemovedSpaces()
 		return nil
 	})
 	next := map[ident.ShardID]bool{}
 	for _, shard := range removed {
-		next[shard] = dropped[shard] && n.replica(shard) == nil || n.dropSpace(ctx, shard)
+		next[shard] = sw.dropped[shard] && sw.replicas.get(shard) == nil || sw.dropSpace(ctx, shard)
 	}
-	return next
+	sw.dropped = next
 }
 
-func (n *Node) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
-	held, err := ask(ctx, n.mail, func() (bool, error) { return n.dropReplica(shard), nil })
-	if err != nil || held || len(n.Space(shard).out.IDs()) > 0 { // each write ends at its next offer
+func (sw *steward) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {
+	held, err := ask(ctx, sw.mail, func() (bool, error) { return sw.dropReplica(shard), nil })
+	if err != nil || held || len(sw.spaces.Space(shard).out.IDs()) > 0 { // each write ends at its next offer
 		return false
 	}
-	err = errors.Join(n.Space(shard).dropJournal(), n.dropFiles(shard))
-	n.trouble(shard, err)
+	err = errors.Join(sw.spaces.Space(shard).dropJournal(), sw.dropFiles(shard))
+	sw.health.trouble(shard, err)
 	return err == nil
 }
 
 // dropReplica ends the replica of a removed space, and reports whether there was one; on the loop. One that is between
 // two numbers or eras is left for the next time.
-func (n *Node) dropReplica(shard ident.ShardID) (held bool) {
-	delete(n.unbegun, shard)
-	rep := n.replica(shard)
+func (sw *steward) dropReplica(shard ident.ShardID) (held bool) {
+	delete(sw.loop.unbegun, shard)
+	rep := sw.replicas.get(shard)
 	if rep != nil {
-		n.endReplica(rep, exit{fate: removed})
+		sw.lifecycle.end(rep, exit{fate: removed})
 	}
 	return rep != nil
 }
@@ -120,21 +110,18 @@ func (s *Space) dropJournal() error {
 
 // dropFiles removes the notes of a shard and all that was kept aside of it. The note of its used numbers stays: after
 // a power cut the circle's records here may show the space again for a moment.
-func (n *Node) dropFiles(shard ident.ShardID) error {
-	for _, d := range n.Damaged() {
+func (sw *steward) dropFiles(shard ident.ShardID) error {
+	for _, d := range sw.health.Damaged() {
 		if d.Space != shard {
 			continue
 		}
-		if err := n.removeDamaged(d); err != nil {
+		if err := sw.spaces.removeDamaged(d); err != nil {
 			return err
 		}
 	}
-	n.mu.Lock()
-	n.damaged = slices.DeleteFunc(n.damaged, func(d DamagedJournal) bool { return d.Space == shard })
-	n.mu.Unlock()
-	files, err := statedir.Glob(n.folder.Path(shard.String() + `[.\-]*`))
+	files, err := statedir.Glob(sw.folder.Path(shard.String() + `[.\-]*`))
 	for _, f := range files {
-		if f != n.folder.ShardPath(shard, statedir.DotUsed) {
+		if f != sw.folder.ShardPath(shard, statedir.DotUsed) {
 			err = errors.Join(err, onefile.Remove(f))
 		}
 	}

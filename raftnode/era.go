@@ -7,13 +7,24 @@ import (
 	"redhen/raftnode/recovery"
 )
 
-// beginEra has the replica of a group begin an era; on the loop. Then is called on it.
+// eras sees to shards whose history has split: it begins an era where most voters are lost, and has a replica of
+// the side that does not go on give way. It says when; package recovery has the steps.
+type eras struct {
+	*base
+	loop      *loop
+	settler   *settler
+	copies    *copies
+	branches  *branches
+	lifecycle *lifecycle
+}
+
+// begin has the replica of a group begin an era; on the loop. Then is called on it.
 // Where a step goes wrong the box stops, and the next start goes on by the note.
-func (n *Node) beginEra(g *group, note recovery.Era, then func(error)) {
-	if err := n.recovery.NoteEra(g.shard, note); err != nil {
+func (e *eras) begin(g *group, note recovery.Era, then func(error)) {
+	if err := e.recovery.NoteEra(g.shard, note); err != nil {
 		then(fmt.Errorf("note of an era: %w", err))
 		return
 	}
-	n.log.Info("era begins", "shard", g.shard, "era", note.Era, "replica", note.New)
-	n.endReplica(g.rep, exit{as: note.New, steps: func() error { return disk.InOrder(n.recovery.EraSteps(g.rep.Replica, note)) }, fatal: true, then: then})
+	e.log.Info("era begins", "shard", g.shard, "era", note.Era, "replica", note.New)
+	e.lifecycle.end(g.rep, exit{as: note.New, steps: func() error { return disk.InOrder(e.recovery.EraSteps(g.rep.Replica, note)) }, fatal: true, then: then})
 }

@@ -18,14 +18,14 @@ import (
 
 // CommandAtAnyLevel proposes as a box does that took the level from a branch.
 func (n *Node) CommandAtAnyLevel(ctx context.Context, c directory.Command) error {
-	_, err := n.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: wire.MustMarshal(c)})
+	_, err := n.settler.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: wire.MustMarshal(c)})
 	return err
 }
 
 // FilesOf returns the names of a shard's states, notes and journals.
 func (n *Node) FilesOf(shard ident.ShardID) []string {
 	states, _ := vfs.OS{}.ReadDir(filepath.Join(n.cfg.Dir, "shards"))
-	for _, b := range n.unmerged() { // open, whether it has a name or not
+	for _, b := range n.branches.all() { // open, whether it has a name or not
 		states = append(states, filepath.Base(b.path))
 	}
 	journals, _ := n.cfg.FS.ReadDir(filepath.Join(n.cfg.Dir, statedir.Journals))

@@ -24,7 +24,7 @@ import (
 // ProposeRaw has the leader here propose an entry of any kind and body.
 func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 	done := make(chan error, 1)
-	n.mail.put(func() { done <- n.propose(shard, n.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
+	n.mail.put(func() { done <- n.loop.propose(shard, n.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
 	return <-done
 }
 
@@ -37,7 +37,7 @@ func (n *Node) SettleAgain(ctx context.Context, shard ident.ShardID, w catalog.W
 // SettleHeld has a write committed by the word that its bytes are at the first boxes of
 // the voters, and returns in how many houses it is kept by that.
 func (n *Node) SettleHeld(ctx context.Context, shard ident.ShardID, w catalog.Write, at int) (int, error) {
-	res, err := n.settleWrite(ctx, shard, w, n.replica(shard).Members().Voters()[:at])
+	res, err := n.settleWrite(ctx, shard, w, n.replicas.get(shard).Members().Voters()[:at])
 	if err == nil && res.Write.Status != catalog.Done {
 		err = fmt.Errorf("%v", res.Write.Status)
 	}
@@ -49,7 +49,7 @@ func (n *Node) settleWrite(ctx context.Context, shard ident.ShardID, w catalog.W
 	if err != nil {
 		return entry.Result{}, err
 	}
-	return n.settle(ctx, shard, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
+	return n.settler.settle(ctx, shard, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
 }
 
 // Pause stops the loop for a while, as if the whole box had been put to sleep.
@@ -58,7 +58,7 @@ func (n *Node) Pause(d time.Duration) { n.mail.put(func() { time.Sleep(d) }) }
 // StallApply has nothing applied to a replica's state until the returned function is called.
 func (n *Node) StallApply(shard ident.ShardID) (goOn func()) {
 	stalled := make(chan struct{})
-	n.replica(shard).work.put(func() { <-stalled })
+	n.replicas.get(shard).work.put(func() { <-stalled })
 	return func() { close(stalled) }
 }
 
@@ -67,7 +67,7 @@ func (n *Node) WakeAlone(shard ident.ShardID) {
 	done := make(chan struct{})
 	n.mail.put(func() {
 		defer close(done)
-		if g := n.groups[shard]; g != nil {
+		if g := n.loop.groups[shard]; g != nil {
 			g.touch()
 		}
 	})
@@ -77,16 +77,16 @@ func (n *Node) WakeAlone(shard ident.ShardID) {
 // OfferEra has the circle decide that a space goes on from the replica here, without
 // waiting until it has had no leader for long.
 func (n *Node) OfferEra(ctx context.Context, space ident.ShardID, voters []ident.BoxID) error {
-	return n.offerEra(ctx, n.replica(space), voters, nil)
+	return n.eras.offer(ctx, n.replicas.get(space), voters, nil)
 }
 
 // StopReplica stops the replica here.
-func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replica(shard).fail(why) }
+func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replicas.get(shard).fail(why) }
 
 // Between reports whether the members are being changed, by what the replica here has
 // applied: then the old voters are needed, too.
 func (n *Node) Between(shard ident.ShardID) bool {
-	rep := n.replica(shard)
+	rep := n.replicas.get(shard)
 	return rep != nil && rep.Members().Joint()
 }
 
@@ -95,9 +95,9 @@ func (n *Node) Between(shard ident.ShardID) bool {
 func (n *Node) Needed(ctx context.Context) (map[chunk.Hash]bool, error) {
 	needed := map[chunk.Hash]bool{}
 	tell := func(h chunk.Hash) { needed[h] = true }
-	n.care.uploads.each(false, tell)
-	err := errors.Join(n.neededByBranches(ctx, tell), n.neededByJournals(ctx, tell))
-	for shard, rep := range n.held() {
+	n.spaces.uploads.each(false, tell)
+	err := errors.Join(n.branches.needed(ctx, tell), n.roots.neededByJournals(ctx, tell))
+	for shard, rep := range n.replicas.all() {
 		if shard != ident.CircleShard {
 			err = errors.Join(err, rep.neededByCatalog(ctx, tell))
 		}
@@ -108,7 +108,7 @@ func (n *Node) Needed(ctx context.Context) (map[chunk.Hash]bool, error) {
 // NeededButByJournals returns the chunks that garbage collection keeps for anything but a write that waits.
 func (n *Node) NeededButByJournals(ctx context.Context) (map[chunk.Hash]bool, error) {
 	uses, needed := map[chunk.Hash]int{}, map[chunk.Hash]bool{}
-	err := errors.Join(n.needed(ctx, func(h chunk.Hash) { uses[h]++ }), n.neededByJournals(ctx, func(h chunk.Hash) { uses[h]-- }))
+	err := errors.Join(n.roots.needed(ctx, func(h chunk.Hash) { uses[h]++ }), n.roots.neededByJournals(ctx, func(h chunk.Hash) { uses[h]-- }))
 	for h, n := range uses {
 		needed[h] = n > 0
 	}
@@ -118,7 +118,7 @@ func (n *Node) NeededButByJournals(ctx context.Context) (map[chunk.Hash]bool, er
 // InterruptTakeover does so many steps of a takeover and leaves it there, as a power
 // cut would. It returns how many there are.
 func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error), steps int) (int, error) {
-	g, err := n.mayTakeOver(ctx, lost)
+	g, err := n.eras.mayTakeOver(ctx, lost)
 	if err != nil {
 		return 0, err
 	}
@@ -134,10 +134,10 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 
 // InterruptHome does so many steps of coming home and leaves it there, as a power cut would. It returns how many there are.
 func (n *Node) InterruptHome(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID, steps int) (int, error) {
-	if err := n.fetchCopy(ctx, ident.CircleShard, boxes, id); err != nil {
+	if err := n.copies.fetch(ctx, ident.CircleShard, boxes, id); err != nil {
 		return 0, err
 	}
-	rep := n.replica(ident.CircleShard)
+	rep := n.replicas.get(ident.CircleShard)
 	return n.interrupt(ctx, rep, n.recovery.RejoinSteps(rep.Replica, id), steps)
 }
 
@@ -157,11 +157,11 @@ func ForgetNames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era 
 
 // Vouches reports whether the box vouches for a replica of another one.
 func (n *Node) Vouches(ctx context.Context, shard ident.ShardID, from ident.BoxID, id ident.ReplicaID) bool {
-	rep, q := n.replica(shard), vouchCall{Shard: shard, Replica: id, Most: true}
+	rep, q := n.replicas.get(shard), vouchCall{Shard: shard, Replica: id, Most: true}
 	done := make(chan vouchReply, 1)
 	rep.work.put(func() { done <- rep.judge(from, q) })
 	r := <-done
-	return r.Stand >= standPair && n.vouch(ctx, rep, from, q, r).Vouched
+	return r.Stand >= standPair && n.healer.vouch(ctx, rep, from, q, r).Vouched
 }
 
 // InterruptMerge does so many steps of giving way, as the box's next start would, and
@@ -171,8 +171,8 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer n.end()
-	if err := n.openJournals(); err != nil {
+	defer n.stop()
+	if err := n.spaces.openJournals(); err != nil {
 		return 0, err
 	}
 	all, err := n.recovery.MergeSteps()
@@ -185,9 +185,9 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 
 // InterruptSides does so many steps of going on with the state of another box, and leaves it there. It returns how many there are.
 func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
-	rep := n.replica(shard)
+	rep := n.replicas.get(shard)
 	p := recovery.Place{ID: rep.ID, Term: later(rep.LogEnd().Term), State: n.folder.ShardPath(shard, statedir.DotTheirs)}
-	if _, err := n.fetchStateOf(ctx, from, stateCall{Shard: shard}, p.State); err != nil {
+	if _, err := n.copies.fetchInto(ctx, from, stateCall{Shard: shard}, p.State); err != nil {
 		return 0, err
 	}
 	return n.interrupt(ctx, rep, n.recovery.SideSteps(rep.Replica, p), steps)
@@ -196,9 +196,9 @@ func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ide
 // interrupt ends a replica, which gets no further than so many of the steps until the box ends.
 func (n *Node) interrupt(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
 	return len(all), await(ctx, n.mail, func(done func(error)) {
-		n.endReplica(rep, exit{steps: func() error {
+		n.lifecycle.end(rep, exit{steps: func() error {
 			done(disk.InOrder(all[:min(steps, len(all))]))
-			<-n.life.Done()
+			<-n.lifetime.Done()
 			return nil
 		}})
 	})

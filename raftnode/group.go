@@ -17,7 +17,8 @@ import (
 // group is the raft group of one replica of this box. It belongs to the Node's
 // loop: no other goroutine touches it.
 type group struct {
-	n     *Node
+	*base
+	loop  *loop
 	rep   *replica
 	shard ident.ShardID
 	id    ident.ReplicaID
@@ -63,9 +64,9 @@ type writerRun struct {
 }
 
 // newGroup starts raft over what the replica has on disk.
-func newGroup(n *Node, rep *replica) (*group, error) {
+func (l *loop) newGroup(rep *replica) (*group, error) {
 	g := &group{
-		n: n, rep: rep, shard: rep.Shard, id: rep.ID,
+		base: l.base, loop: l, rep: rep, shard: rep.Shard, id: rep.ID,
 		hints:   map[ident.ReplicaID]ident.BoxID{},
 		sending: map[ident.ReplicaID]time.Time{},
 		whole:   map[ident.ReplicaID]wholeness{},
@@ -74,7 +75,7 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		reading: map[string]func(uint64){},
 	}
 	g.mem = *rep.Members()
-	g.leadless = n.now()
+	g.leadless = l.now()
 	applied, _ := rep.State.Applied()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
@@ -92,7 +93,7 @@ func newGroup(n *Node, rep *replica) (*group, error) {
 		PreVote:                   true,
 		StepDownOnRemoval:         true,
 		DisableProposalForwarding: true,
-		Logger:                    raftLogger{n.log.With("shard", g.shard, "replica", g.id)},
+		Logger:                    raftLogger{l.log.With("shard", g.shard, "replica", g.id)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start raft of shard %s: %w", g.shard, err)
@@ -147,15 +148,15 @@ func (g *group) touch() {
 	g.calm = 0
 	if g.asleep {
 		g.asleep = false
-		g.n.log.Debug("shard wakes", "shard", g.shard)
+		g.log.Debug("shard wakes", "shard", g.shard)
 	}
-	g.n.dirty = append(g.n.dirty, g)
+	g.loop.dirty = append(g.loop.dirty, g)
 }
 
 // look has the group's work looked at without waking it.
 func (g *group) look() {
 	g.dirty = true
-	g.n.dirty = append(g.n.dirty, g)
+	g.loop.dirty = append(g.loop.dirty, g)
 }
 
 // silent reports whether the group takes part in nothing.
@@ -188,7 +189,7 @@ func (g *group) step(from ident.BoxID, m *pb.Message) {
 		return
 	}
 	if err := g.mayBe(from, m); err != nil {
-		g.n.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
+		g.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
 		return
 	}
 	if !g.mayElect(from, m) || !g.agrees(from, m) {
@@ -253,8 +254,8 @@ func (g *group) stepForeign(from ident.BoxID, m *pb.Message) {
 			panic(r)
 		}
 		if last, err := g.rep.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
-			g.n.log.Error("the log ends before what it promised", "shard", g.shard, "last", last, "promised", m.GetCommit())
-			g.n.logGone(g)
+			g.log.Error("the log ends before what it promised", "shard", g.shard, "last", last, "promised", m.GetCommit())
+			g.on.logGone(g)
 			return
 		}
 		g.rep.fail(fmt.Errorf("raft could not take a message of %s: %v", from.Short(), r))
@@ -271,7 +272,7 @@ func (g *group) stepLocal(m *pb.Message) {
 // ready carries out what raft asks for.
 func (g *group) ready() {
 	g.dirty = false
-	if g.rep.failure() != nil || g.n.groups[g.shard] != g { // given up: the log may be another replica's by now
+	if g.rep.failure() != nil || g.loop.groups[g.shard] != g { // given up: the log may be another replica's by now
 		return
 	}
 	for g.rn.HasReady() {
@@ -308,11 +309,11 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 	clear(g.like)
 	g.mark, g.brake = g.tail, brake{}
 	if id == 0 {
-		g.leadless = g.n.now()
+		g.leadless = g.now()
 	} else {
 		g.leadless = time.Time{}
 	}
-	g.n.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rn.BasicStatus().GetTerm())
+	g.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rn.BasicStatus().GetTerm())
 	g.rep.publish(g)
 	g.rep.changed()
 }
@@ -335,7 +336,7 @@ func (g *group) append(m *pb.Message) {
 // installed goes on after a snapshot's state is in place: first the state file,
 // then the log record, then raft's answer (DESIGN §9).
 func (g *group) installed(m *pb.Message, err error) {
-	if g.n.groups[g.shard] != g {
+	if g.loop.groups[g.shard] != g {
 		return
 	}
 	if err != nil {
@@ -362,25 +363,25 @@ func (g *group) write(m *pb.Message) {
 		w.Snapshot = s.GetMetadata()
 	}
 	w.Done = func(err error) {
-		g.n.mail.put(func() {
+		g.mail.put(func() {
 			if err != nil {
-				g.n.stopWith(fmt.Errorf("raft log: %w", err))
+				g.loop.stopWith(fmt.Errorf("raft log: %w", err))
 				return
 			}
 			if w.Snapshot != nil {
 				if err := g.rep.Installed(); err != nil {
-					g.n.log.Warn("end of log reset", "shard", g.shard, "err", err)
+					g.log.Warn("end of log reset", "shard", g.shard, "err", err)
 				}
 			}
 			g.deliver(m.GetResponses())
 		})
 	}
-	g.n.cfg.Log.Submit(w)
+	g.cfg.Log.Submit(w)
 }
 
 // deliver sends the messages that had to wait for a storage write.
 func (g *group) deliver(ms []*pb.Message) {
-	if g.rep.failure() != nil || g.n.groups[g.shard] != g {
+	if g.rep.failure() != nil || g.loop.groups[g.shard] != g {
 		return
 	}
 	for _, m := range ms {
@@ -400,10 +401,10 @@ func (g *group) send(m *pb.Message) {
 		return
 	}
 	if m.GetType() == pb.MsgSnap {
-		g.sending[to] = g.n.now()
-		g.n.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
+		g.sending[to] = g.now()
+		g.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
 	}
-	if g.n.outside.withholds(box, g.shard, m) {
+	if g.loop.outside.withholds(box, g.shard, m) {
 		return // as if the line had lost it
 	}
 	g.addWitness(m)
@@ -412,13 +413,13 @@ func (g *group) send(m *pb.Message) {
 		g.rep.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
-	g.n.post(box, func(f *frame) { f.Raft = append(f.Raft, raftMessage{g.shard, b}) }, len(b))
+	g.loop.post(box, func(f *frame) { f.Raft = append(f.Raft, raftMessage{g.shard, b}) }, len(b))
 }
 
 // applied is told by the applier: these entries are in the state, these conf
 // changes among them, in order; then raft's own answers.
 func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.Message) {
-	if g.n.groups[g.shard] != g {
+	if g.loop.groups[g.shard] != g {
 		return
 	}
 	if g.intake == installing {
@@ -429,7 +430,7 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 	}
 	if len(changes) > 0 {
 		g.mem = *g.rep.Members()
-		g.n.log.Info("members changed", "shard", g.shard, "index", index, "members", g.mem.String())
+		g.log.Info("members changed", "shard", g.shard, "index", index, "members", g.mem.String())
 		g.touch()
 	}
 	g.deliver(answers)
@@ -448,7 +449,7 @@ func (g *group) settled() bool {
 	for id, pr := range st.Progress {
 		r := ident.ReplicaID(id)
 		switch {
-		case r != g.id && !g.n.beats.alive(g.boxOf(r)):
+		case r != g.id && !g.loop.beats.alive(g.boxOf(r)):
 		case pr.Match != last:
 			return false
 		default:
@@ -467,11 +468,11 @@ func (g *group) rest() {
 	for id, box := range g.mem.Boxes {
 		if id != g.id {
 			s := sleep{g.shard, id, g.id, g.term, last}
-			g.n.post(box, func(f *frame) { f.Sleep = append(f.Sleep, s) }, 64)
+			g.loop.post(box, func(f *frame) { f.Sleep = append(f.Sleep, s) }, 64)
 		}
 	}
 	g.asleep = true
-	g.n.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
+	g.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
 }
 
 // hearSleep obeys a leader's sleep when this replica agrees in every number.

@@ -19,17 +19,17 @@ func inHaste(ctx context.Context) bool { return ctx.Value(hasteKey{}) != nil }
 // fetchChunk gets a chunk from the other holders of the space.
 func (s *Space) fetchChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	if inHaste(ctx) {
-		return s.n.exchange.TryGet(ctx, s.heardSources(), h)
+		return s.exchange.TryGet(ctx, s.heardSources(), h)
 	}
-	return s.n.exchange.Get(ctx, s.n.sources(s.id, nil), h)
+	return s.exchange.Get(ctx, s.circle.sources(s.id, nil), h)
 }
 
 // hopeless reports whether a read in haste has nobody to ask: all other holders are silent.
 // Where there are none, the replica here may be about to begin.
 func (s *Space) hopeless(ctx context.Context) bool {
-	return inHaste(ctx) && s.here() == nil && len(s.n.sources(s.id, nil)) > 0 && len(s.heardSources()) == 0
+	return inHaste(ctx) && s.here() == nil && len(s.circle.sources(s.id, nil)) > 0 && len(s.heardSources()) == 0
 }
 
 func (s *Space) heardSources() []ident.BoxID {
-	return slices.DeleteFunc(s.n.sources(s.id, nil), func(b ident.BoxID) bool { return !s.n.peers.There(b) })
+	return slices.DeleteFunc(s.circle.sources(s.id, nil), func(b ident.BoxID) bool { return !s.peers.There(b) })
 }

@@ -24,14 +24,14 @@ func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 	time.Sleep(apartAfter + time.Second)
 	for _, name := range []string{"first", "second", "third"} {
 		op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: name}
-		if _, kept, err := n.Space(space).Write(t.Context(), "", op, 0); err != nil || kept != 1 {
+		if _, kept, err := n.spaces.Space(space).Write(t.Context(), "", op, 0); err != nil || kept != 1 {
 			t.Fatalf("%s: kept in %d houses, %v", name, kept, err)
 		}
 	}
 	if err := n.end(); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range n.journals.Paths(space) {
+	for _, path := range n.spaces.journals.Paths(space) {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -45,7 +45,7 @@ func damagedJournal(t *testing.T, n *lone, space ident.ShardID) {
 
 func (n *lone) names(space ident.ShardID) (names []string) {
 	n.t.Helper()
-	list, err := n.Space(space).List(n.t.Context(), "", "", 0)
+	list, err := n.spaces.Space(space).List(n.t.Context(), "", "", 0)
 	if err != nil {
 		n.t.Error(err)
 	}
@@ -61,16 +61,16 @@ func TestNoGarbageGoesBesideADamagedJournal(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		damagedJournal(t, n, 7)
 		for range 2 {
-			if err := n.keepsAll(t.Context()); !errors.Is(err, ErrJournalDamaged) {
+			if err := n.roots.keepsAll(t.Context()); !errors.Is(err, ErrJournalDamaged) {
 				t.Errorf("garbage: %v, want %v", err, ErrJournalDamaged)
 			}
-			n.trouble(7, errors.New("the disk is full"))
-			n.trouble(7, nil)
+			n.health.trouble(7, errors.New("the disk is full"))
+			n.health.trouble(7, nil)
 		}
 		if err := n.GiveUpDamaged(); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.keepsAll(t.Context()); errors.Is(err, ErrJournalDamaged) {
+		if err := n.roots.keepsAll(t.Context()); errors.Is(err, ErrJournalDamaged) {
 			t.Errorf("garbage, once the journal was given up: %v", err)
 		}
 	})
@@ -81,7 +81,7 @@ func TestADamagedJournalIsReadAndGivenUp(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		damagedJournal(t, n, 7)
 		want := []string{"first", "third"}
-		if aside := n.Damaged(); len(aside) != 1 || aside[0].Read != len(want) || !slices.Equal(aside[0].Lost, []string{"second"}) {
+		if aside := n.health.Damaged(); len(aside) != 1 || aside[0].Read != len(want) || !slices.Equal(aside[0].Lost, []string{"second"}) {
 			t.Errorf("kept aside: %+v, want one of which %d writes were read", aside, len(want))
 		}
 		if got := n.names(7); !slices.Equal(got, want) {
@@ -90,7 +90,7 @@ func TestADamagedJournalIsReadAndGivenUp(t *testing.T) {
 		if err := n.GiveUpDamaged(); err != nil {
 			t.Fatal(err)
 		}
-		st, err := n.Status(t.Context())
+		st, err := n.reporter.Status(t.Context())
 		if err != nil || len(st.Shards) != 1 || st.Shards[0].Damaged != "" || st.Shards[0].Journaled != len(want) {
 			t.Errorf("status: %+v, %v; want nothing damaged, %d writes in the journal", st.Shards, err, len(want))
 		}
@@ -111,13 +111,13 @@ func TestAJournalOutlivesItsDirectory(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.following(7, boxNamed(t, "other").BoxID())
 		time.Sleep(apartAfter + time.Second)
-		_, _, err := n.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
-		if err := errors.Join(err, n.end(), os.RemoveAll(filepath.Join(n.cfg.Dir, statedir.Journals)), os.Remove(n.journals.Paths(7)[2])); err != nil {
+		_, _, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
+		if err := errors.Join(err, n.end(), os.RemoveAll(filepath.Join(n.cfg.Dir, statedir.Journals)), os.Remove(n.spaces.journals.Paths(7)[2])); err != nil {
 			t.Fatal(err)
 		}
 		n.start()
-		if got := n.names(7); len(got) != 1 || len(n.Damaged()) != 0 {
-			t.Errorf("readers see %q; damaged: %v", got, n.Damaged())
+		if got := n.names(7); len(got) != 1 || len(n.health.Damaged()) != 0 {
+			t.Errorf("readers see %q; damaged: %v", got, n.health.Damaged())
 		}
 	})
 }
@@ -127,14 +127,14 @@ func TestAJournalOutlivesItsDirectory(t *testing.T) {
 func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	const all = 2*1024 + 1 // more than is brought in two rounds
 	s, rep := waitingSpace(t, 0)
-	s.n.end() // nobody sends it; it is decided below
+	s.stop() // nobody sends it; it is decided below
 	for i := range uint64(all) {
 		applyWrite(t, rep, i+2, catalog.Write{
-			ID: catalog.WriteID{Box: s.n.cfg.Box, Inc: 1, Seq: i + 1}, Time: 1,
+			ID: catalog.WriteID{Box: s.cfg.Box, Inc: 1, Seq: i + 1}, Time: 1,
 			Op: catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1},
 		})
 	}
-	theirs, err := kv.Open(s.n.folder.ShardPath(rep.Shard, statedir.DotTheirs))
+	theirs, err := kv.Open(s.folder.ShardPath(rep.Shard, statedir.DotTheirs))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestAnOldEraIsWrittenOnce(t *testing.T) {
 	}
 	go func() {
 		defer close(ended)
-		if err := s.n.recovery.Finish(rep.Replica, 1); err != nil {
+		if err := s.recovery.Finish(rep.Replica, 1); err != nil {
 			t.Error(err)
 		}
 	}()

@@ -116,12 +116,12 @@ func (n *lone) shard(id ident.ShardID, others ...ident.BoxID) *group {
 		m.Conf.Learners = append(m.Conf.Learners, uint64(i+2))
 		m.Boxes[ident.ReplicaID(i+2)] = box
 	}
-	if err := n.begin(n.t.Context(), id, 1, &m); err != nil {
+	if err := n.lifecycle.begin(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
 	}
 	time.Sleep(time.Second) // simulated
 	var g *group
-	n.do(func() { g = n.groups[id] })
+	n.do(func() { g = n.loop.groups[id] })
 	return g
 }
 
@@ -157,7 +157,7 @@ func (n *lone) following(id ident.ShardID, voter ident.BoxID) {
 		Conf:  &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
 		Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box, 2: voter},
 	}
-	if err := n.begin(n.t.Context(), id, 1, &m); err != nil {
+	if err := n.lifecycle.begin(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
 	}
 }

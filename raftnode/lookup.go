@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 
-	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 )
 
@@ -66,11 +65,6 @@ func (s *Space) Rules(ctx context.Context) (catalog.Rules, error) {
 		s.rules.Store(&r.Rules)
 	}
 	return r.Rules, err
-}
-
-// readers returns those of the boxes that understand a question.
-func (n *Node) readers(boxes []ident.BoxID, kind readKind) []ident.BoxID {
-	return slices.DeleteFunc(boxes, func(box ident.BoxID) bool { return kind > readStats && n.levelOf(box) < 2 })
 }
 
 // setDigests gives the directories of an answer digests that follow from one for the whole space.

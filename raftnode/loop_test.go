@@ -35,7 +35,7 @@ func TestAReplicaThatWasGivenUpWritesNothingMore(t *testing.T) {
 				t.Error(err)
 			}
 			g.touch()
-			n.giveUp(g)
+			n.lifecycle.giveUp(g)
 		})
 		time.Sleep(time.Second)
 		n.synced()
@@ -120,7 +120,7 @@ func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
 			"too large":        {Kind: entry.Write, Body: make([]byte, entry.Max)},
 		} {
 			n.do(func() {
-				if err := n.propose(7, n.cfg.Box, e); err == nil {
+				if err := n.loop.propose(7, n.cfg.Box, e); err == nil {
 					t.Errorf("%s: proposed", name)
 				}
 			})
@@ -136,11 +136,11 @@ func TestAStoppedReplicaIsNoLeader(t *testing.T) {
 	other := boxNamed(t, "other").BoxID()
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7, other)
-		if got := n.hintLeader(7); got != n.cfg.Box {
+		if got := n.settler.hintLeader(7); got != n.cfg.Box {
 			t.Fatalf("it leads, and points to %q", got)
 		}
 		g.rep.fail(errors.New("for the test"))
-		if got := n.hintLeader(7); got != "" {
+		if got := n.settler.hintLeader(7); got != "" {
 			t.Errorf("it stopped, and points to %q: who asks would ask again for ever", got)
 		}
 	})
@@ -162,7 +162,7 @@ func TestALearnerWithoutALeaderWakesTheOthers(t *testing.T) {
 		n.following(7, other)
 		for range 10 {
 			time.Sleep(time.Second)
-			n.do(func() { n.beats.hear(other, beat{Boot: 1, Digest: n.digest(other, n.cfg.Box)}) })
+			n.do(func() { n.loop.beats.hear(other, beat{Boot: 1, Digest: n.loop.digest(other, n.cfg.Box)}) })
 		}
 		select {
 		case shard := <-woken:
@@ -180,10 +180,10 @@ func TestAWriteFindsALeaderThatTheReplicaHereDoesNotKnow(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.following(7, other)
 		time.Sleep(apartAfter + time.Second)
-		n.rememberLeader(7, other)
+		n.settler.rememberLeader(7, other)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if got, err := n.leaderOf(ctx, 7); got != other {
+		if got, err := n.settler.leaderOf(ctx, 7); got != other {
 			t.Errorf("got %q, %v; want the box that was said to lead", got, err)
 		}
 	})
@@ -194,13 +194,13 @@ func TestABoxThatLeftTheCircleFallsSilentToo(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.following(7, other)
 		n.do(func() {
-			g := n.groups[7]
-			n.beats.hear(other, beat{Boot: 1})
+			g := n.loop.groups[7]
+			n.loop.beats.hear(other, beat{Boot: 1})
 			g.lead, g.asleep = 2, true
 		})
 		time.Sleep(2 * beatMissing)
 		n.do(func() {
-			if n.groups[7].asleep {
+			if n.loop.groups[7].asleep {
 				t.Error("the shard sleeps on, behind a leader that is gone")
 			}
 		})
@@ -219,7 +219,7 @@ func TestADamagedJournalIsKeptAsideAndSaid(t *testing.T) {
 		}
 		for range 2 {
 			n.start()
-			st, err := n.Status(t.Context())
+			st, err := n.reporter.Status(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -240,9 +240,9 @@ func TestADamagedJournalIsKeptAsideAndSaid(t *testing.T) {
 func TestTheLoopDoesNotWaitForAJournal(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.shard(7)
-		s := n.Space(7)
-		s.out = outbox.New(n.journals, outbox.Space{ID: 7, Level: func() uint64 { // asked while the outbox is locked
-			n.do(func() { n.status(map[ident.ShardID]ShardStatus{}) })
+		s := n.spaces.Space(7)
+		s.out = outbox.New(n.spaces.journals, outbox.Space{ID: 7, Level: func() uint64 { // asked while the outbox is locked
+			n.do(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
 			return 1
 		}})
 		s.out.Adopt([]catalog.Write{{}}, true)
@@ -281,7 +281,7 @@ func TestNobodyWaitsUntilTheChunksAreCounted(t *testing.T) {
 		defer cancel()
 		got := make(chan error, 1)
 		go func() {
-			_, err := n.Status(ctx)
+			_, err := n.reporter.Status(ctx)
 			got <- err
 		}()
 		select {
@@ -294,7 +294,7 @@ func TestNobodyWaitsUntilTheChunksAreCounted(t *testing.T) {
 		}
 		n.do(func() {})
 		close(disk.released)
-		if st, err := n.Status(t.Context()); err != nil || st.Chunks != 1 || st.Bytes != 3 {
+		if st, err := n.reporter.Status(t.Context()); err != nil || st.Chunks != 1 || st.Bytes != 3 {
 			t.Errorf("counted %d chunks, %d bytes, %v; want 1, 3", st.Chunks, st.Bytes, err)
 		}
 	})
@@ -305,7 +305,7 @@ func TestTheCircleIsFollowedOnceForManyEntries(t *testing.T) {
 		var followed int
 		n.do(func() {
 			for range 1000 {
-				n.circleNews()
+				n.on.circleNews()
 			}
 			n.mail.mu.Lock()
 			followed = len(n.mail.work)
@@ -321,7 +321,7 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
 		n.shard(8) // stays
-		s := n.Space(7)
+		s := n.spaces.Space(7)
 		ended := make(chan string, 3)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -332,7 +332,7 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 		}()
 		go func() { // one that looks for the leader
 			g.rep.seen.Store(&groupView{})
-			if _, err := n.ownLeader(ctx, g.rep); err != nil {
+			if _, err := n.settler.ownLeader(ctx, g.rep); err != nil {
 				ended <- "leader"
 			}
 		}()
@@ -341,7 +341,7 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 			ended <- "debt"
 		}()
 		synctest.Wait()
-		n.do(func() { n.giveUp(g) })
+		n.do(func() { n.lifecycle.giveUp(g) })
 		time.Sleep(time.Second)
 		if len(ended) != 3 {
 			t.Errorf("%d of 3 heard that the replica was given up", len(ended))
@@ -353,7 +353,7 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 func TestWhatCannotBeSentHoldsNothingElseUp(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.shard(7)
-		s := n.Space(7)
+		s := n.spaces.Space(7)
 		for i := range settleTogether + 1 {
 			p, err := s.accept("", fileOf(fmt.Sprint(i)), false)
 			if err != nil {
@@ -390,8 +390,8 @@ func TestAStrangeNumberMakesNoSpace(t *testing.T) {
 				t.Fatalf("got %q, %v", r.Code, err)
 			}
 		}
-		if len(n.spaces) > 0 {
-			t.Errorf("%d spaces", len(n.spaces))
+		if len(n.spaces.byID) > 0 {
+			t.Errorf("%d spaces", len(n.spaces.byID))
 		}
 	})
 }
@@ -400,7 +400,7 @@ func TestAStrangeNumberMakesNoSpace(t *testing.T) {
 func TestAWriteOutlivesWhatItBuildsOn(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.shard(7)
-		s := n.Space(7)
+		s := n.spaces.Space(7)
 		lost := catalog.WriteID{Box: boxNamed(t, "gone").BoxID(), Inc: 1, Seq: 1}
 		w := catalog.Write{
 			ID: catalog.WriteID{Box: n.cfg.Box, Inc: 2, Seq: 1}, After: []catalog.WriteID{lost},

@@ -27,38 +27,38 @@ const (
 type lostCall struct{ left chan<- int }
 
 // keepMending mends what anybody finds damaged, until ctx ends.
-func (n *Node) keepMending(ctx context.Context) error {
+func (u *upkeep) keepMending(ctx context.Context) error {
 	left := map[chunk.Hash]bool{}
 	for {
 		var call lostCall
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.cfg.Chunks.Lost():
+		case <-u.cfg.Chunks.Lost():
 			select {
 			case <-time.After(mendAfter):
-			case call = <-n.care.lost:
+			case call = <-u.lost:
 			case <-ctx.Done():
 				return nil
 			}
-		case call = <-n.care.lost:
+		case call = <-u.lost:
 		}
-		for _, h := range n.mendAll(ctx, n.cfg.Chunks.TakeLost()) {
+		for _, h := range u.mendAll(ctx, u.cfg.Chunks.TakeLost()) {
 			left[h] = true
 		}
-		maps.DeleteFunc(left, func(h chunk.Hash, _ bool) bool { return n.cfg.Chunks.Has(h) })
+		maps.DeleteFunc(left, func(h chunk.Hash, _ bool) bool { return u.cfg.Chunks.Has(h) })
 		if call.left != nil {
-			call.left <- n.beyondMending(ctx, left)
+			call.left <- u.beyondMending(ctx, left)
 		}
 	}
 }
 
 // mendLost has everything mended that was found damaged so far, and returns how
 // many chunks cannot be had.
-func (n *Node) mendLost(ctx context.Context) int {
+func (u *upkeep) mendLost(ctx context.Context) int {
 	left := make(chan int, 1)
 	select {
-	case n.care.lost <- lostCall{left}:
+	case u.lost <- lostCall{left}:
 	case <-ctx.Done():
 		return 0
 	}
@@ -72,11 +72,11 @@ func (n *Node) mendLost(ctx context.Context) int {
 
 // mendAll fetches chunks that have rotted from other houses. What nothing here
 // needs is let go; what cannot be had is owed from now on, and returned.
-func (n *Node) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.Hash) {
+func (u *upkeep) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.Hash) {
 	if len(lost) == 0 {
 		return nil
 	}
-	reps := n.held()
+	reps := u.replicas.all()
 	for shard, rep := range reps {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
@@ -85,14 +85,14 @@ func (n *Node) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.Has
 		if len(mine) == 0 {
 			continue
 		}
-		missing := slices.DeleteFunc(slices.Clone(mine), n.cfg.Chunks.Has)
+		missing := slices.DeleteFunc(slices.Clone(mine), u.cfg.Chunks.Has)
 		try, end := context.WithTimeout(ctx, mendFor)
-		err := n.bring(try, n.sources(shard, nil), missing)
+		err := u.contents.bring(try, u.circle.sources(shard, nil), missing)
 		end()
-		still := slices.DeleteFunc(missing, n.cfg.Chunks.Has)
-		n.mended(shard, mends{chunks: len(missing) - len(still)})
+		still := slices.DeleteFunc(missing, u.cfg.Chunks.Has)
+		u.health.mended(shard, mends{chunks: len(missing) - len(still)})
 		if err != nil || len(still) > 0 {
-			n.log.Warn("mend chunks", "shard", shard, "chunks", len(still), "err", err)
+			u.log.Warn("mend chunks", "shard", shard, "chunks", len(still), "err", err)
 			rep.debt.doubt()
 			left = append(left, still...)
 		}
@@ -131,10 +131,10 @@ func (r *replica) eachNeeded(ctx context.Context, take func(chunk.Hash)) {
 		return nil
 	})
 	if err != nil {
-		r.n.trouble(r.Shard, err)
+		r.health.trouble(r.Shard, err)
 	}
 	for _, c := range listed {
-		for h, err := range manifest.Walk(ctx, c, r.n.getLocal) {
+		for h, err := range manifest.Walk(ctx, c, r.contents.getLocal) {
 			if err == nil {
 				take(h)
 			}
@@ -144,8 +144,8 @@ func (r *replica) eachNeeded(ctx context.Context, take func(chunk.Hash)) {
 
 // checkLists verifies the state files of this box, and looks for chunks that they
 // name and that are not here, as at the beginning of a scrub.
-func (n *Node) checkLists(ctx context.Context) (read, bad int) {
-	reps := n.held()
+func (u *upkeep) checkLists(ctx context.Context) (read, bad int) {
+	reps := u.replicas.all()
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep := reps[shard]
 		if rep.failure() != nil {
@@ -175,19 +175,9 @@ func (r *replica) check(ctx context.Context) error {
 		err = r.DropDamaged(0)
 	}
 	if err != nil {
-		r.n.log.Warn("check state", "shard", r.Shard, "err", err)
+		r.log.Warn("check state", "shard", r.Shard, "err", err)
 	}
 	return err
-}
-
-// overcome forgets a trouble of one kind.
-func (n *Node) overcome(shard ident.ShardID, kind error) {
-	n.mu.Lock()
-	known := n.troubles[shard]
-	n.mu.Unlock()
-	if errors.Is(known, kind) {
-		n.trouble(shard, nil)
-	}
 }
 
 // audit looks whether everything is here that the state names, and has fetched
@@ -203,14 +193,14 @@ func (d *debt) audit(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		d.rep.n.trouble(d.rep.Shard, err)
+		d.rep.health.trouble(d.rep.Shard, err)
 		return
 	}
 	for _, c := range contents {
 		if ctx.Err() != nil {
 			return
 		}
-		if !d.rep.n.isHere(ctx, c) {
+		if !d.rep.contents.isHere(ctx, c) {
 			d.doubt()
 			return
 		}
@@ -220,15 +210,5 @@ func (d *debt) audit(ctx context.Context) {
 // doubt has everything looked at again, and the leader told that chunks may be missing.
 func (d *debt) doubt() {
 	d.rescan()
-	d.rep.n.mail.put(func() { d.rep.n.tellWhole(d.rep) })
-}
-
-// isHere reports whether all chunks of a content are here.
-func (n *Node) isHere(ctx context.Context, c manifest.Content) bool {
-	for h, err := range manifest.Walk(ctx, c, n.getLocal) {
-		if err != nil || !n.cfg.Chunks.Has(h) {
-			return false
-		}
-	}
-	return true
+	d.rep.mail.put(func() { d.rep.loop.tellComplete(d.rep) })
 }

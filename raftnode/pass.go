@@ -28,22 +28,15 @@ const (
 	smallCost  = 1 << 10
 )
 
-func (n *Node) serveFree(ctx context.Context, _ ident.BoxID, want int64) ([]int64, error) {
-	if want > n.cfg.Chunks.Free() {
-		_ = n.clearAway(ctx, want) // else there is what there is
+func (rm *room) serveFree(ctx context.Context, _ ident.BoxID, want int64) ([]int64, error) {
+	if want > rm.cfg.Chunks.Free() {
+		_ = rm.clearAway(ctx, want) // else there is what there is
 	}
-	return []int64{n.cfg.Chunks.Free()}, nil
-}
-
-// Free returns for how many more bytes this box has room, and each other one that says so in time.
-func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.askFree(ctx, n.peers.Others(), 0)
-	free[n.cfg.Box] = n.cfg.Chunks.Free()
-	return free
+	return []int64{rm.cfg.Chunks.Free()}, nil
 }
 
 // askFree returns the room of those boxes that tell it.
-func (n *Node) askFree(ctx context.Context, boxes []ident.BoxID, want int64) map[ident.BoxID]int64 {
+func (rm *room) askFree(ctx context.Context, boxes []ident.BoxID, want int64) map[ident.BoxID]int64 {
 	patience := statusFor
 	if want > 0 {
 		patience = peer.CallFor
@@ -55,7 +48,7 @@ func (n *Node) askFree(ctx context.Context, boxes []ident.BoxID, want int64) map
 	var all sync.WaitGroup
 	for _, box := range boxes {
 		all.Go(func() {
-			if said, err := askList[int64](ctx, n, box, serviceFree, want); err == nil && len(said) == 1 {
+			if said, err := askList[int64](ctx, rm.circle, box, serviceFree, want); err == nil && len(said) == 1 {
 				mu.Lock()
 				defer mu.Unlock()
 				free[box] = said[0]
@@ -78,13 +71,13 @@ func (s *Space) enough(boxes []ident.BoxID) bool {
 
 // freeAtVoters returns the room of the other voters in reach; of none where those are too few.
 func (s *Space) freeAtVoters(ctx context.Context, want int64) map[ident.BoxID]int64 {
-	boxes := slices.DeleteFunc(s.pushOrder(s.membership()), func(box ident.BoxID) bool { return !s.n.peers.MayBeThere(box) })
+	boxes := slices.DeleteFunc(s.pushOrder(s.membership()), func(box ident.BoxID) bool { return !s.peers.MayBeThere(box) })
 	if !s.enough(boxes) {
 		return nil
 	}
-	free := s.n.askFree(ctx, boxes, want)
+	free := s.room.askFree(ctx, boxes, want)
 	for _, box := range boxes {
-		if s.n.levelOf(box) < 2 {
+		if s.circle.levelOf(box) < 2 {
 			free[box] = oldBoxFree
 		}
 	}
@@ -122,12 +115,12 @@ func (s *Space) Fits(ctx context.Context, author ident.AccountID, size int64) er
 	if size <= chunk.Size { // trying is no slower
 		return nil
 	}
-	full := s.n.cfg.Chunks.Spare(size)
+	full := s.cfg.Chunks.Spare(size)
 	if full == nil || s.takers(ctx, size) != nil || s.hasOfSize(size) {
 		return nil
 	}
-	if _, err := s.n.findRoom(ctx, author, need{size, size}); err != nil {
-		return s.n.noRoom(full, err)
+	if _, err := s.room.find(ctx, author, need{size, size}); err != nil {
+		return s.room.noRoom(full, err)
 	}
 	return nil
 }
@@ -150,11 +143,11 @@ func (s *Space) takesSmall(ctx context.Context, size int64) bool {
 	if s.takers(ctx, size+smallCost) == nil {
 		return false
 	}
-	if s.n.cfg.Chunks.Lacks(0) <= smallShare {
-		s.n.room.small.Store(0)
+	if s.cfg.Chunks.Lacks(0) <= smallShare {
+		s.room.small.Store(0)
 		return true
 	}
-	return s.n.room.small.Add(size+smallCost) <= smallGrace
+	return s.room.small.Add(size+smallCost) <= smallGrace
 }
 
 // passage takes the chunks of an upload for which this box has no room to other houses.
@@ -170,14 +163,14 @@ type passage struct {
 // pass reports whether a chunk is on disk at enough other boxes. rest is how many bytes are yet to find room.
 func (p *passage) pass(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.begin.Do(func() { p.to = p.s.takers(ctx, rest) })
-	if p.s.n.ownSpace(p.s.id) {
+	if p.s.circle.ownSpace(p.s.id) {
 		ctx = transport.Own(ctx)
 	}
 	var all sync.WaitGroup
 	p.mu.Lock()
 	for _, box := range p.to {
 		all.Go(func() {
-			if p.s.n.exchange.PushFrom(ctx, box, []chunk.Hash{h}, func(context.Context, chunk.Hash) ([]byte, error) { return b, nil }) != nil {
+			if p.s.exchange.PushFrom(ctx, box, []chunk.Hash{h}, func(context.Context, chunk.Hash) ([]byte, error) { return b, nil }) != nil {
 				p.drop(box)
 			}
 		})
@@ -210,5 +203,5 @@ func (p *passage) drop(box ident.BoxID) {
 
 // clearOthers has the other voters clear away what an upload left there that did not fit.
 func (s *Space) clearOthers() {
-	s.n.spawn(func(life context.Context) { s.n.askFree(life, s.pushOrder(s.membership()), tightBytes) })
+	s.spawn(func(life context.Context) { s.room.askFree(life, s.pushOrder(s.membership()), tightBytes) })
 }

@@ -33,19 +33,19 @@ func (r *replica) poolAfter() time.Duration {
 
 // pool has a stateless replica opened anew with the files of the other holders, if all have said that they
 // wait, too, and this one goes first.
-func (n *Node) pool(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(n.keepersOf(rep.Shard), maps.Values(cmp.Or(rep.standIn, rep).Members().Boxes)), n.peers.Others()
+func (h *healer) pool(ctx context.Context, rep *replica) bool {
+	boxes, active := slices.AppendSeq(h.circle.whomToAsk(rep.Shard), maps.Values(cmp.Or(rep.standIn, rep).Members().Boxes)), h.peers.Others()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
-	if len(boxes) == 0 || n.Level() < 2 {
+	if len(boxes) == 0 || h.circle.Level() < 2 {
 		return false
 	}
 	var left []snapshotRef
 	for _, box := range boxes {
 		var r stateReply
 		try, end := context.WithTimeout(ctx, peer.CallFor)
-		err := n.line.Call(try, box, serviceState, stateCall{Shard: rep.Shard, Left: true}, &r)
-		if end(); err != nil || !r.Have || len(r.Left) > maxLeft || cmp.Or(r.End.Compare(rep.LogEnd()), cmp.Compare(n.cfg.Box, box)) > 0 {
+		err := h.line.Call(try, box, serviceState, stateCall{Shard: rep.Shard, Left: true}, &r)
+		if end(); err != nil || !r.Have || len(r.Left) > maxLeft || cmp.Or(r.End.Compare(rep.LogEnd()), cmp.Compare(h.cfg.Box, box)) > 0 {
 			return false
 		}
 		left = append(left, r.Left...)
@@ -53,15 +53,15 @@ func (n *Node) pool(ctx context.Context, rep *replica) bool {
 	paths := make([]string, len(left))
 	for i, ref := range left {
 		paths[i] = fmt.Sprintf("%s%sleft%d", rep.Path, statedir.DotSnapshot, i) // a start removes it
-		if err := n.exchange.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
-			n.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
+		if err := h.exchange.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
+			h.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
 			return false
 		}
 	}
-	n.mail.put(func() {
+	h.mail.put(func() {
 		rep.gathered = paths
-		n.reopen(rep)
+		h.lifecycle.reopen(rep)
 	})
 	return true
 }
@@ -83,9 +83,9 @@ func (r *replica) offerLeft() stateReply {
 	for _, path := range paths[:min(len(paths), maxLeft)] {
 		if size, hash, err := kv.HashFile(path); err == nil {
 			name := filepath.Base(path)
-			r.n.exchange.Offer(name, path)
-			context.AfterFunc(r.life, func() { r.n.exchange.Withdraw(name) })
-			reply.Left = append(reply.Left, snapshotRef{r.n.cfg.Box, name, size, hash})
+			r.exchange.Offer(name, path)
+			context.AfterFunc(r.life, func() { r.exchange.Withdraw(name) })
+			reply.Left = append(reply.Left, snapshotRef{r.cfg.Box, name, size, hash})
 		}
 	}
 	return reply

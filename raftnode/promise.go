@@ -19,9 +19,9 @@ import (
 // takes reports whether an outcome is the last word on a write.
 func (s *Space) takes(p *outbox.Write, out catalog.Outcome) bool {
 	if out.Status.Refused() && s.level() < 2 && binds(p) { // the circle may have risen while this box was away
-		ctx, end := context.WithTimeout(s.n.life, attemptFor)
+		ctx, end := context.WithTimeout(s.lifetime, attemptFor)
 		defer end()
-		_ = s.n.barrier(ctx, ident.CircleShard) // without an answer, see makesGood
+		_ = s.loop.barrier(ctx, ident.CircleShard) // without an answer, see makesGood
 	}
 	return p.Decide(out.Status)
 }
@@ -50,11 +50,11 @@ func (s *Space) makesGood(ctx context.Context, p *outbox.Write, res *entry.Resul
 func (s *Space) tellFate(p *outbox.Write, out catalog.Outcome) {
 	w := p.At(catalog.Level, false)
 	switch op := w.Op; {
-	case !w.Promised || w.Author == "" || s.n.removed(s.id):
+	case !w.Promised || w.Author == "" || s.circle.removed(s.id):
 	case out.Status == catalog.Beside:
-		s.n.room.untold.add(tiding{directory.KeptBeside, w.Author}, s.pathOf(out.Dir, out.Name))
+		s.diary.untold.add(tiding{directory.KeptBeside, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.Refused() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.Binding()):
-		s.n.room.untold.add(tiding{directory.NotDone, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
+		s.diary.untold.add(tiding{directory.NotDone, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
 	}
 }
 
@@ -74,7 +74,7 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 func (s *Space) saw(rep *replica, op catalog.Op) (saw uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
 		_ = s.view(rep, func(v catalog.View) error { // what cannot be read holds nothing up
-			saw = v.Saw(op, s.n.cfg.Box)
+			saw = v.Saw(op, s.cfg.Box)
 			return nil
 		})
 	}

@@ -1,9 +1,7 @@
 package raftnode
 
 import (
-	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -206,7 +204,7 @@ func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply,
 	if rep := s.makeshift(); rep != nil && !errors.Is(err, errBehind) {
 		return s.answerHere(rep, q)
 	}
-	if rep := s.n.replica(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrApart) && (rep.in().waits() || errors.Is(rep.failure(), kv.ErrDamaged)) {
+	if rep := s.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrApart) && (rep.in().waits() || errors.Is(rep.failure(), kv.ErrDamaged)) {
 		return readReply{}, ErrStateDamaged // no other house is to blame
 	}
 	if !errors.Is(err, errBehind) || ctx.Err() != nil {
@@ -220,18 +218,18 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 	if rep := s.serving(); rep != nil {
 		return s.answerHere(rep, q)
 	}
-	holders := s.n.holders(s.id)
+	holders := s.circle.holders(s.id)
 	if len(holders) == 0 {
 		return readReply{}, ErrNoSpace
 	}
-	if holders = s.n.readers(holders, q.Kind); len(holders) == 0 {
+	if holders = s.circle.readers(holders, q.Kind); len(holders) == 0 {
 		return readReply{}, ErrOldBox
 	}
 	if s.level() >= 2 {
-		q.Date = s.n.now().UnixMilli()
+		q.Date = s.now().UnixMilli()
 	}
 	q.Index, q.Own = s.unsettled(q.Any)
-	r, err := s.askHolders(ctx, q, s.n.peers.Nearest(holders))
+	r, err := s.askHolders(ctx, q, s.peers.Nearest(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
@@ -283,7 +281,7 @@ func (s *Space) askHolders(ctx context.Context, q readCallOf, boxes []ident.BoxI
 func (s *Space) askBox(ctx context.Context, q readCallOf, box ident.BoxID) (r readReply, err error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	err = s.n.line.Call(ctx, box, serviceRead, q, &r)
+	err = s.line.Call(ctx, box, serviceRead, q, &r)
 	switch {
 	case err != nil:
 	case r.Code == codeNotHere:
@@ -326,218 +324,10 @@ func (s *Space) sawUpTo(asked, index uint64) {
 	s.seen = max(s.seen, index)
 }
 
-// answerHere answers from a replica of this box. While that is of level 1, the digests of directories
-// follow from where it is; the term tells two branches of one era apart.
-func (s *Space) answerHere(rep *replica, q readCallOf) (r readReply, err error) {
-	old, now := rep.level() < 2, rep.clock()
-	var where []byte
-	err = s.viewAt(rep, func(v catalog.View, applied uint64, open catalog.Digest) error {
-		// mutant: a folder's digest without what waits here
-		where = binary.BigEndian.AppendUint64(open[:], applied)
-		r, err = look(v, q, now)
-		return err
-	})
-	if old {
-		_, term := rep.State.Applied()
-		r.setDigests(catalog.Digest{}.And(fmt.Append(where, uint64(s.id), rep.Members().Era, term)))
-	}
-	return r, err
-}
-
-// bounded returns how many rows one answer has at most.
-func bounded(limit int) int {
-	if limit <= 0 || limit > maxList {
-		return maxList
-	}
-	return limit
-}
-
-// look reads one answer from a view.
-func look(v catalog.View, q readCallOf, now catalog.Clock) (r readReply, err error) {
-	switch q.Kind {
-	case readStat:
-		var e catalog.Entry
-		if e, err = v.Stat(q.Path); err == nil {
-			r.Entries = []catalog.Entry{e}
-		}
-	case readList, readBack, readFind, readNamed:
-		return lookInto(v, q)
-	case readVersions:
-		var e catalog.Entry
-		if e, err = v.Stat(q.Path); err == nil {
-			r.Versions = v.Versions(e.Node)
-		}
-	case readRemoved:
-		r.Removed = v.Removed(q.From, bounded(q.Limit))
-	case readLocks:
-		r.Locks = v.Locks(catalog.Clock{Time: now.Time, Date: cmp.Or(q.Date, now.Date)})
-	case readSearch:
-		r.Found = v.Search(q.Path, q.Limit)
-	case readStats:
-		r.Stats = v.Stats()
-	case readRules:
-		r.Rules = v.Rules()
-	default:
-		err = errors.New("read: unknown kind")
-	}
-	return r, err
-}
-
-// lookInto answers a question about what is in a directory.
-func lookInto(v catalog.View, q readCallOf) (r readReply, err error) {
-	dir, err := v.Stat(q.Path)
-	switch {
-	case err != nil:
-	case !dir.IsDir:
-		err = catalog.ErrNotDirectory
-	case q.Kind == readList:
-		r.Entries = v.List(dir.Node, q.From, bounded(q.Limit))
-	case q.Kind == readBack:
-		r.Entries = v.ListBack(dir.Node, q.From, bounded(q.Limit))
-	case q.Kind == readFind:
-		r.Found = v.Find(dir.Node, q.Query, bounded(q.Limit))
-	default:
-		if e, ok := v.Named(dir.Node, q.From); ok {
-			r.Entries = []catalog.Entry{e}
-		}
-	}
-	return r, err
-}
-
-// serveRead answers another box from the replica here.
-func (n *Node) serveRead(ctx context.Context, from ident.BoxID, q readCallOf) (readReply, error) {
-	if n.replica(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
-		return readReply{Code: codeNotHere}, nil
-	}
-	s := n.Space(q.Shard)
-	rep := s.here()
-	if rep == nil {
-		return readReply{Code: codeNotHere}, nil
-	}
-	applied, err := s.enoughFor(ctx, rep, q)
-	var r readReply
-	if err == nil {
-		r, err = s.answerTo(rep, from, q)
-	}
-	if err != nil {
-		r = readReply{Code: codeOf(err)}
-	}
-	r.Applied = applied
-	return r.fit(), nil
-}
-
-// enoughFor waits until the state here has what readers at the asking box have
-// seen, and returns up to where it then is. A box that has just begun does not know
-// what they saw: for it the newest must be here, or as much as can be had.
-func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (applied uint64, err error) {
-	ctx, end := context.WithTimeout(ctx, readRetryFor/2)
-	defer end()
-	switch {
-	case q.Any:
-		return 0, nil
-	case q.Index > rep.LogEnd().Index && s.Barrier(ctx) == nil: // nothing newer was decided, but on a branch
-		return rep.Applied(), nil
-	case q.Index > 0 && rep.reach(ctx, q.Index) != nil:
-		return 0, errBehind
-	case q.Index > 0:
-		return q.Index, nil
-	}
-	if s.Barrier(ctx) != nil {
-		return 0, nil
-	}
-	return rep.Applied(), nil
-}
-
-// answerTo answers another box as its own replica would, with what it accepted on top.
-func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCallOf) (r readReply, err error) {
-	ws := s.above(rep)
-	for _, b := range q.Own {
-		w, err := catalog.DecodeWrite(b)
-		if err != nil || w.ID.Box != from {
-			return r, errors.New("read: not a write of the box that asks")
-		}
-		ws = append(ws, w)
-	}
-	if q.Kind == readSearch {
-		q.Limit = min(q.Limit, maxSearch)
-	}
-	err = viewWith(rep, ws, func(v catalog.View) error {
-		r, err = look(v, q, rep.clock())
-		return err
-	})
-	return r, err
-}
-
-func codeOf(err error) string {
-	if errors.Is(err, errBehind) {
-		return codeBehind
-	}
-	for code, e := range codes() {
-		if errors.Is(err, e) {
-			return code
-		}
-	}
-	return codeNotHere
-}
-
 // Barrier returns when the state here holds everything that was committed when it
 // was called: a read after it is linearizable. It needs a replica here and a
 // quorum (raft's ReadIndex).
 func (s *Space) Barrier(ctx context.Context) error {
 	// mutant: read without ReadIndex
-	return s.n.barrier(ctx, s.id)
-}
-
-func (n *Node) barrier(ctx context.Context, shard ident.ShardID) error {
-	rep := n.replica(shard)
-	if rep == nil {
-		return ErrNoSpace
-	}
-	for {
-		index, err := n.readIndex(ctx, shard)
-		if err == nil {
-			err := rep.reach(ctx, index)
-			if err == nil {
-				err = rep.showsDecided(ctx)
-			}
-			return err
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("%w: %w", ErrApart, err)
-		}
-	}
-}
-
-// showsDecided waits until readers here see nothing but what is decided and what this box keeps.
-func (r *replica) showsDecided(ctx context.Context) error {
-	for r.apart() || len(r.stillShown()) > 0 {
-		select {
-		case <-time.After(retryMin):
-		case <-r.life.Done():
-			return fmt.Errorf("%w: the replica here has ended", ErrApart)
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
-		}
-	}
-	return nil
-}
-
-// reach waits until the state has applied an index.
-func (r *replica) reach(ctx context.Context, index uint64) error {
-	for {
-		change := r.changes()
-		if r.Applied() >= index {
-			return nil
-		}
-		if err := r.failure(); err != nil {
-			return err
-		}
-		select {
-		case <-change:
-		case <-r.life.Done():
-			return fmt.Errorf("%w: the replica here has ended", ErrApart)
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
-		}
-	}
+	return s.loop.barrier(ctx, s.id)
 }

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"time"
 
 	"redhen/provision/ident"
@@ -11,13 +12,13 @@ import (
 // readIndex asks raft once for an index that every earlier commit is below or
 // at. Each try has a context of its own: a reused one may get a stale answer
 // (etcd-io/etcd#20418).
-func (n *Node) readIndex(ctx context.Context, shard ident.ShardID) (uint64, error) {
+func (l *loop) readIndex(ctx context.Context, shard ident.ShardID) (uint64, error) {
 	ctx, end := context.WithTimeout(ctx, readIndexFor)
 	defer end()
 	got := make(chan uint64, 1)
-	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.boot), n.turn.Add(1)))
-	n.mail.put(func() {
-		if g := n.groups[shard]; g != nil {
+	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), l.turn.Add(1)))
+	l.mail.put(func() {
+		if g := l.groups[shard]; g != nil {
 			g.touch()
 			g.reading[key] = func(index uint64) { got <- index }
 			g.rn.ReadIndex([]byte(key))
@@ -27,8 +28,8 @@ func (n *Node) readIndex(ctx context.Context, shard ident.ShardID) (uint64, erro
 	case index := <-got:
 		return index, nil
 	case <-ctx.Done():
-		n.mail.put(func() {
-			if g := n.groups[shard]; g != nil {
+		l.mail.put(func() {
+			if g := l.groups[shard]; g != nil {
 				delete(g.reading, key)
 			}
 		})
@@ -45,3 +46,57 @@ func (g *group) readAt(key string, index uint64) {
 }
 
 const readIndexFor = 2 * time.Second
+
+func (l *loop) barrier(ctx context.Context, shard ident.ShardID) error {
+	rep := l.replicas.get(shard)
+	if rep == nil {
+		return ErrNoSpace
+	}
+	for {
+		index, err := l.readIndex(ctx, shard)
+		if err == nil {
+			err := rep.reach(ctx, index)
+			if err == nil {
+				err = rep.showsDecided(ctx)
+			}
+			return err
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", ErrApart, err)
+		}
+	}
+}
+
+// showsDecided waits until readers here see nothing but what is decided and what this box keeps.
+func (r *replica) showsDecided(ctx context.Context) error {
+	for r.apart() || len(r.stillShown()) > 0 {
+		select {
+		case <-time.After(retryMin):
+		case <-r.life.Done():
+			return fmt.Errorf("%w: the replica here has ended", ErrApart)
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// reach waits until the state has applied an index.
+func (r *replica) reach(ctx context.Context, index uint64) error {
+	for {
+		change := r.changes()
+		if r.Applied() >= index {
+			return nil
+		}
+		if err := r.failure(); err != nil {
+			return err
+		}
+		select {
+		case <-change:
+		case <-r.life.Done():
+			return fmt.Errorf("%w: the replica here has ended", ErrApart)
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
 )
 
 // reckoning is what a replica of a space knows of its catalog without reading it: its level,
@@ -51,7 +50,7 @@ func (k *reckoning) set(c catalog.Clock, wall time.Time) {
 
 // clock returns the catalog's time now, and the date here.
 func (r *replica) clock() catalog.Clock {
-	k, wall := &r.reckoning, r.n.now()
+	k, wall := &r.reckoning, r.now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := catalog.Clock{Date: wall.UnixMilli()}
@@ -74,19 +73,4 @@ func (r *replica) untidy() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return !k.rules.Final() || k.wants && k.due <= now
-}
-
-// stamp returns an encoded write as this leader puts it into the log: with the catalog's time,
-// and without a floor that was true in another era.
-func (g *group) stamp(body []byte) ([]byte, error) {
-	w, err := catalog.DecodeWrite(body)
-	if err != nil {
-		return nil, err
-	}
-	if !entry.OfEra(w.ID.Inc, g.mem.Era) {
-		w.Floor = 0
-	}
-	w.Now = g.rep.clock().Time
-	// mutant: the catalog's time by the wall
-	return catalog.EncodeWrite(w.For(max(w.Level, g.rep.level())))
 }

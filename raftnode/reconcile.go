@@ -16,10 +16,10 @@ import (
 
 // reconcile brings the memberships of the shards that this box leads nearer to
 // their placements. On the loop.
-func (n *Node) reconcile() {
+func (l *loop) reconcile() {
 	wanted := map[ident.ShardID]directory.Placement{}
-	_ = n.Directory(func(v directory.View) error { // without a circle there is nothing to do
-		for shard, g := range n.groups {
+	_ = l.circle.Directory(func(v directory.View) error { // without a circle there is nothing to do
+		for shard, g := range l.groups {
 			if g.leads() {
 				wanted[shard], _ = v.Placement(shard)
 			}
@@ -27,11 +27,11 @@ func (n *Node) reconcile() {
 		return nil
 	})
 	for shard, p := range wanted {
-		n.groups[shard].askWhole()
+		l.groups[shard].askWhole()
 		if len(p.Replicas) > 0 {
-			n.groups[shard].reconcile(p.Replicas)
+			l.groups[shard].reconcile(p.Replicas)
 		}
-		n.groups[shard].mark = n.groups[shard].tail
+		l.groups[shard].mark = l.groups[shard].tail
 	}
 }
 
@@ -166,7 +166,7 @@ func (g *group) swap(arriving, leaving []ident.ReplicaID, want []placement.Repli
 func (g *group) fit(id ident.ReplicaID) bool {
 	box := g.boxOf(id)
 	pr, ok := g.rn.Status().Progress[uint64(id)]
-	if !ok || !g.n.beats.alive(box) || pr.State != tracker.StateReplicate || pr.Match < g.mark {
+	if !ok || !g.loop.beats.alive(box) || pr.State != tracker.StateReplicate || pr.Match < g.mark {
 		return false
 	}
 	// mutant: promote with debt
@@ -178,13 +178,13 @@ func (g *group) fit(id ident.ReplicaID) bool {
 
 // steady reports whether the box of a replica has been heard without a break for long.
 func (g *group) steady(id ident.ReplicaID) bool {
-	return g.n.now().Sub(g.n.beats.contact(g.boxOf(id))) >= g.n.cfg.PromoteAfter
+	return g.now().Sub(g.loop.beats.contact(g.boxOf(id))) >= g.cfg.PromoteAfter
 }
 
 // passOn moves leadership to a voter that stays.
 func (g *group) passOn(target []ident.ReplicaID) bool {
 	for _, id := range target {
-		if g.mem.IsVoter(id) && g.n.beats.alive(g.boxOf(id)) {
+		if g.mem.IsVoter(id) && g.loop.beats.alive(g.boxOf(id)) {
 			g.touch()
 			g.rn.TransferLeader(uint64(id))
 			return true
@@ -210,12 +210,12 @@ func (g *group) change(boxes map[ident.ReplicaID]ident.BoxID, parts ...*pb.ConfC
 	}
 	g.touch()
 	if err := g.rn.ProposeConfChange(cc); err != nil {
-		g.n.log.Debug("conf change not proposed", "shard", g.shard, "err", err)
+		g.log.Debug("conf change not proposed", "shard", g.shard, "err", err)
 		return false
 	}
 	g.confAsked = true
 	g.brake = brake{}
-	g.n.log.Info("conf change proposed", "shard", g.shard, "change", pb.ConfChangesToString(parts))
+	g.log.Info("conf change proposed", "shard", g.shard, "change", pb.ConfChangesToString(parts))
 	return true
 }
 
@@ -229,7 +229,7 @@ func (g *group) heir() ident.ReplicaID {
 	var match uint64
 	for id, pr := range g.rn.Status().Progress {
 		r := ident.ReplicaID(id)
-		if r != g.id && g.mem.IsVoter(r) && g.n.beats.alive(g.boxOf(r)) && pr.Match >= match {
+		if r != g.id && g.mem.IsVoter(r) && g.loop.beats.alive(g.boxOf(r)) && pr.Match >= match {
 			best, match = r, pr.Match
 		}
 	}

@@ -24,7 +24,8 @@ import (
 // methods are safe for concurrent use.
 type replica struct {
 	*disk.Replica
-	n *Node
+	*base
+	loop *loop
 
 	seen      atomic.Pointer[groupView]
 	work      *mail // for the applier
@@ -82,60 +83,10 @@ type groupView struct {
 	leadless time.Time // since when no leader is known; zero while one is
 }
 
-// openReplica opens a replica, with the files that the one before it has gathered.
-func openReplica(n *Node, shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
-	var pooled []string
-	if before := n.replica(shard); before != nil {
-		pooled, before.gathered = before.gathered, nil
-		defer removeFiles(pooled)
-	}
-	files, found, err := n.folder.Open(shard, id, pooled)
-	if err != nil {
-		return nil, err
-	}
-	r := n.takeUp(files, found)
-	r.pooled = pooled != nil
-	return r, nil
-}
-
-// takeUp makes a replica of files that were opened.
-func (n *Node) takeUp(files *disk.Replica, found disk.Condition) *replica {
-	r := n.newReplica(files)
-	r.life, r.end = context.WithCancel(n.life)
-	r.unrestored, r.Applier.OnWrite = found.Unrestored, r.wrote
-	r.State.OnDamage(r.fail)
-	r.Log.SetSnapshotter(r.ownSnapshot)
-	if found.StandIn != nil {
-		r.standIn = n.newReplica(found.StandIn)
-		context.AfterFunc(r.life, func() { found.StandIn.State.Close() })
-	}
-	if found.Restored {
-		n.mended(r.Shard, mends{states: 1})
-	}
-	switch {
-	case found.Logless:
-		r.enter(logless)
-	case found.Stateless:
-		r.enter(stateless)
-	default:
-		return r
-	}
-	n.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", r.failure())
-	return r
-}
-
-// newReplica returns one that can be read.
-func (n *Node) newReplica(files *disk.Replica) *replica {
-	r := &replica{Replica: files, n: n, work: newMail(), change: make(chan struct{})}
-	r.debt = newDebt(r)
-	r.reckon()
-	return r
-}
-
 // reckon takes level and time from a state that is new here.
 func (r *replica) reckon() {
 	_ = r.State.View(func(rd kv.Reader) error { // damage stops the replica by itself
-		r.reckoning.learn(catalog.View{Reader: rd}, r.n.now())
+		r.reckoning.learn(catalog.View{Reader: rd}, r.now())
 		return nil
 	})
 }
@@ -145,8 +96,8 @@ func (r *replica) wrote(v catalog.View, index uint64, op catalog.Op, res entry.R
 	if res.Decided() { // the bytes of a refused one are kept, too
 		r.debt.expect(index, op.Content, holders)
 	}
-	if r.reckoning.learn(v, r.n.now()) {
-		r.n.switched(r.Shard, v)
+	if r.reckoning.learn(v, r.now()) {
+		r.on.switched(r.Shard, v)
 	}
 	if op.Kind == catalog.Purge {
 		r.purged()
@@ -186,11 +137,11 @@ func (r *replica) fail(err error) {
 	}
 	r.mu.Unlock()
 	if first {
-		r.n.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
+		r.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
 		r.changed()
 	}
 	if first && errors.Is(err, kv.ErrDamaged) {
-		r.n.mail.put(func() { r.n.reopen(r) })
+		r.mail.put(func() { r.on.damaged(r) })
 	}
 }
 
@@ -254,8 +205,8 @@ func (r *replica) applyNow(m *pb.Message) {
 	if len(changes) > 0 {
 		r.flushNow() // a restart must not lead again with the members of before
 	}
-	r.n.mail.put(func() {
-		if g := r.n.groupOf(r); g != nil {
+	r.mail.put(func() {
+		if g := r.loop.groupOf(r); g != nil {
 			g.applied(changes, index, m.GetResponses())
 		}
 	})
@@ -269,7 +220,7 @@ func (r *replica) applyNow(m *pb.Message) {
 func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	cc, res, err := r.Apply(e)
 	if err == nil && res.Key != "" {
-		r.n.settled(r, res)
+		r.on.applied(r, res)
 	}
 	return cc, err
 }
@@ -283,12 +234,12 @@ func (r *replica) flushNow() {
 	}
 	if err := r.State.Flush(); err != nil {
 		r.unflushed = true
-		r.n.trouble(r.Shard, err)
+		r.health.trouble(r.Shard, err)
 		return
 	}
 	if r.unflushed { // there is room again
 		r.unflushed = false
-		r.n.trouble(r.Shard, nil)
+		r.health.trouble(r.Shard, nil)
 	}
 	if r.Shard == ident.CircleShard && r.secondDue() {
 		r.keepSecond()
@@ -302,10 +253,10 @@ func (r *replica) flushNow() {
 func (r *replica) cutLog() {
 	first, err := r.Log.FirstIndex()
 	durable := r.State.Durable()
-	if err != nil || r.in() != running || durable < first+r.n.cfg.CutEntries+r.n.cfg.KeepEntries {
+	if err != nil || r.in() != running || durable < first+r.cfg.CutEntries+r.cfg.KeepEntries {
 		return
 	}
-	to := durable - r.n.cfg.KeepEntries
+	to := durable - r.cfg.KeepEntries
 	// mutant: cut the log above the second copy
 	to = min(to, r.secondNeeds())
 	r.mu.Lock()
@@ -314,7 +265,7 @@ func (r *replica) cutLog() {
 	}
 	r.mu.Unlock()
 	if to > first {
-		r.n.cfg.Log.Compact(r.Shard, to)
+		r.cfg.Log.Compact(r.Shard, to)
 	}
 }
 
@@ -323,7 +274,7 @@ func (r *replica) cutLog() {
 func (r *replica) install(snap *pb.Snapshot, then func(error)) {
 	r.work.put(func() {
 		err := r.installNow(snap)
-		r.n.mail.put(func() { then(err) })
+		r.mail.put(func() { then(err) })
 		r.changed()
 	})
 }
@@ -337,7 +288,7 @@ func (r *replica) installNow(snap *pb.Snapshot) error {
 		return err
 	}
 	r.reckon()
-	r.n.replaced(r)
+	r.replaced()
 	return nil
 }
 

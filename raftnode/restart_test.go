@@ -55,11 +55,11 @@ func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 		}
 		for range 2 {
 			n.start()
-			if err := n.replica(7).failure(); !errors.Is(err, ErrStateDamaged) {
+			if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateDamaged) {
 				t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 			}
 			n.do(func() {
-				if n.groups[7] != nil {
+				if n.loop.groups[7] != nil {
 					t.Error("raft runs on a state that lacks what the log forgot")
 				}
 			})
@@ -92,16 +92,16 @@ func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 				for range 2 {
 					n.start()
 					n.do(func() { // what the placement asks for at every start
-						if n.replica(7) == nil {
-							if err := n.create(7, 1, member.First(nil, 1)); err != nil {
+						if n.replicas.get(7) == nil {
+							if err := n.lifecycle.create(7, 1, member.First(nil, 1)); err != nil {
 								t.Error(err)
 							}
 						}
-						if n.groups[7] != nil {
+						if n.loop.groups[7] != nil {
 							t.Error("raft runs under a number whose votes are lost")
 						}
 					})
-					if err := n.replica(7).failure(); !errors.Is(err, ErrLogLost) {
+					if err := n.replicas.get(7).failure(); !errors.Is(err, ErrLogLost) {
 						t.Errorf("the replica: got %v, want ErrLogLost", err)
 					}
 					if err := n.end(); err != nil {
@@ -125,11 +125,11 @@ func TestALostStateDoesNotCostTheVotes(t *testing.T) {
 		}
 		n.start()
 		n.do(func() {
-			if err := n.create(7, 1, nil); err != nil {
+			if err := n.lifecycle.create(7, 1, nil); err != nil {
 				t.Error(err)
 			}
 		})
-		if err := n.replica(7).failure(); !errors.Is(err, ErrStateDamaged) {
+		if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateDamaged) {
 			t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 		}
 		if last, _ := n.log.Shard(7).LastIndex(); last < 20 {
@@ -141,7 +141,7 @@ func TestALostStateDoesNotCostTheVotes(t *testing.T) {
 func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		n.worn(7)
-		rep := n.replica(7)
+		rep := n.replicas.get(7)
 		index, _ := rep.State.Applied()
 		if err := n.end(); err != nil {
 			t.Fatal(err)
@@ -170,7 +170,7 @@ func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.start()
-		if err := n.replica(7).failure(); err != nil {
+		if err := n.replicas.get(7).failure(); err != nil {
 			t.Fatal(err)
 		}
 		if term, err := n.log.Shard(7).Term(index + 1); err != nil || term != 500 {
@@ -216,15 +216,15 @@ func TestAReplicaBegunAnewReadsTheLogToItsEnd(t *testing.T) {
 		slow := make(chan struct{})
 		n.log.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // a slow disk
 		n.do(func() {
-			rep := n.replica(7)
+			rep := n.replicas.get(7)
 			n.log.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
-			n.reopen(rep)
+			n.lifecycle.reopen(rep)
 		})
 		synctest.Wait()
 		close(slow)
 		synctest.Wait()
 		n.do(func() {
-			if g := n.groups[7]; g == nil || g.rn.BasicStatus().GetTerm() < 9 || g.rn.BasicStatus().GetVote() != 2 {
+			if g := n.loop.groups[7]; g == nil || g.rn.BasicStatus().GetTerm() < 9 || g.rn.BasicStatus().GetVote() != 2 {
 				t.Errorf("raft has forgotten a vote that the log has: %+v", g)
 			}
 		})
@@ -249,7 +249,7 @@ func TestAWriteBeforeRunIsTakenUp(t *testing.T) {
 		}
 		answered := make(chan int, 1)
 		go func() { // a door that opens first
-			_, kept, err := n.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
+			_, kept, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
 			if err != nil {
 				t.Error(err)
 			}

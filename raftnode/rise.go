@@ -16,21 +16,21 @@ import (
 var errUnapplied = errors.New("what the boxes read is not settled")
 
 // raiseLevel has the level rise once the last old box has left.
-func (n *Node) raiseLevel() {
-	g := n.groups[ident.CircleShard]
+func (l *loop) raiseLevel() {
+	g := l.groups[ident.CircleShard]
 	if g == nil || !g.leads() || !g.allApplied() {
 		return
 	}
 	var again directory.SetBox
 	var ripe, mixed bool
-	err := n.Directory(func(v directory.View) error {
-		again.Settings = v.BoxSettings(n.cfg.Box)
-		mixed = again.Settings.Reads > v.Level() && v.Roster().Active(n.cfg.Box)
+	err := l.circle.Directory(func(v directory.View) error {
+		again.Settings = v.BoxSettings(l.cfg.Box)
+		mixed = again.Settings.Reads > v.Level() && v.Roster().Active(l.cfg.Box)
 		ripe = mixed && v.Ripe()
 		return nil
 	})
 	if err == nil && mixed && g.withoutDoubt() && ripe {
-		c := directory.Command{By: n.cfg.Box, SetBox: &again}
+		c := directory.Command{By: l.cfg.Box, SetBox: &again}
 		rand.Read(c.ID[:])
 		g.saySettings(c)
 	}
@@ -40,7 +40,7 @@ func (n *Node) raiseLevel() {
 // One that may raise the level waits until it is sure what all boxes read.
 func (g *group) mayPropose(body []byte) error {
 	c, err := directory.DecodeCommand(body)
-	switch level := g.n.Level(); {
+	switch level := g.circle.Level(); {
 	case err != nil:
 		return err
 	case c.Level() > level:
@@ -62,7 +62,7 @@ func (g *group) allApplied() bool {
 // withoutDoubt reports whether no box counts with what it read before it was admitted again, and else sees to that.
 func (g *group) withoutDoubt() bool {
 	var doubts []directory.Command
-	err := g.n.Directory(func(v directory.View) error {
+	err := g.circle.Directory(func(v directory.View) error {
 		doubts = v.Doubts()
 		return v.Err()
 	})
@@ -77,13 +77,13 @@ func (g *group) withoutDoubt() bool {
 
 // saySettings proposes a SetBox that nobody waits for: what is lost is said again at a later beat.
 func (g *group) saySettings(c directory.Command) {
-	c.Time = max(g.n.now().UnixMilli(), c.SetBox.Settings.Updating) // never refused, whatever clock set Updating
+	c.Time = max(g.now().UnixMilli(), c.SetBox.Settings.Updating) // never refused, whatever clock set Updating
 	b, err := directory.EncodeCommand(c)
 	if err == nil {
 		g.touch()
 		err = g.rn.Propose(entry.Entry{Kind: entry.Command, Body: b}.Encode())
 	}
 	if err != nil {
-		g.n.log.Debug("settings not said again", "box", c.By.Short(), "err", err)
+		g.log.Debug("settings not said again", "box", c.By.Short(), "err", err)
 	}
 }

@@ -19,6 +19,31 @@ import (
 	"redhen/raftnode/manifest"
 )
 
+// room makes room on full disks: garbage goes at once, and then what people have removed.
+type room struct {
+	*base
+	diary  *diary
+	spaces *spaces
+	roots  *roots
+	upkeep *upkeep
+
+	clearing *semaphore.Weighted // held while garbage is cleared away; after the two below
+	here     *semaphore.Weighted // held while room is made at this box
+	there    *semaphore.Weighted // held while it is made at others; guards refused
+	refused  map[ident.ShardID]refusal
+	wanted   chan struct{}             // see clearSoon
+	made     atomic.Pointer[time.Time] // when a write found room last
+	small    atomic.Int64              // bytes that were taken of smallGrace
+}
+
+func newRoom(b *base, d *diary, s *spaces, r *roots, u *upkeep) *room {
+	return &room{
+		base: b, diary: d, spaces: s, roots: r, upkeep: u,
+		clearing: semaphore.NewWeighted(1), here: semaphore.NewWeighted(1), there: semaphore.NewWeighted(1),
+		refused: map[ident.ShardID]refusal{}, wanted: make(chan struct{}, 1),
+	}
+}
+
 // serviceRoom is the service, of level 2, by which a box clears its garbage away for a content,
 // and says what else would have to go.
 const serviceRoom = "redhen/room/1"
@@ -38,78 +63,58 @@ var ErrTooLittle = errors.New("the room that was made is too little")
 
 var errNoRoom = errors.New("what was removed would not make enough room")
 
-// room is what a box needs to make room on full disks.
-type room struct {
-	clearing *semaphore.Weighted // held while garbage is cleared away; after the two below
-	here     *semaphore.Weighted // held while room is made at this box
-	there    *semaphore.Weighted // held while it is made at others; guards refused
-	refused  map[ident.ShardID]refusal
-	wanted   chan struct{}             // see clearSoon
-	made     atomic.Pointer[time.Time] // when a write found room last
-	missed   atomic.Bool               // the last survey had no answer of a box that could give one
-	small    atomic.Int64              // bytes that were taken of smallGrace
-	untold   untold
-}
-
 // refusal says that the houses of a space had no room for so many bytes.
 type refusal struct {
 	size int64
 	at   time.Time
 }
 
-func newRoom() *room {
-	return &room{
-		clearing: semaphore.NewWeighted(1), here: semaphore.NewWeighted(1), there: semaphore.NewWeighted(1),
-		refused: map[ident.ShardID]refusal{}, wanted: make(chan struct{}, 1), untold: untold{news: make(chan struct{}, 1)},
-	}
-}
-
 // promised reports whether what is free was just made so for a write.
-func (r *room) promised() bool {
-	at := r.made.Load()
+func (rm *room) promised() bool {
+	at := rm.made.Load()
 	return at != nil && time.Since(*at) < roomKept
 }
 
 // need is the room that a write asks for, in bytes: step now, and none unless all can be had.
 type need struct{ step, all int64 }
 
-// findRoom clears garbage away, and returns what of a person's removed files must go besides.
-func (n *Node) findRoom(ctx context.Context, author ident.AccountID, want need) (rows []leaving, err error) {
-	if err := n.clearAway(ctx, want.step); err != nil {
+// find clears garbage away, and returns what of a person's removed files must go besides.
+func (rm *room) find(ctx context.Context, author ident.AccountID, want need) (rows []leaving, err error) {
+	if err := rm.clearAway(ctx, want.step); err != nil {
 		return nil, err
 	}
-	if n.cfg.Chunks.Lacks(want.step) > 0 {
-		if rows, err = n.choose(ctx, author, want); err != nil {
+	if rm.cfg.Chunks.Lacks(want.step) > 0 {
+		if rows, err = rm.choose(ctx, author, want); err != nil {
 			return nil, err
 		}
 	}
-	n.room.made.Store(new(time.Now()))
+	rm.made.Store(new(time.Now()))
 	return rows, nil
 }
 
-// makeRoom makes room on the disk here, and reports whether removed files went for it.
-func (n *Node) makeRoom(ctx context.Context, author ident.AccountID, want need) (went bool, err error) {
-	if err := n.room.here.Acquire(ctx, 1); err != nil {
+// make makes room on the disk here, and reports whether removed files went for it.
+func (rm *room) make(ctx context.Context, author ident.AccountID, want need) (went bool, err error) {
+	if err := rm.here.Acquire(ctx, 1); err != nil {
 		return false, err
 	}
-	defer n.room.here.Release(1)
-	rows, err := n.findRoom(ctx, author, want)
+	defer rm.here.Release(1)
+	rows, err := rm.find(ctx, author, want)
 	if err != nil || len(rows) == 0 {
 		return false, err
 	}
-	if err := n.letGo(ctx, author, rows); err != nil {
+	if err := rm.letGo(ctx, author, rows); err != nil {
 		return false, err
 	}
-	return true, n.clearAway(ctx, want.step)
+	return true, rm.clearAway(ctx, want.step)
 }
 
 // noRoom is the error of a full disk on which none could be made.
-func (n *Node) noRoom(full, why error) error { return fmt.Errorf("%w: %w", full, n.whyNoRoom(why)) }
+func (rm *room) noRoom(full, why error) error { return fmt.Errorf("%w: %w", full, rm.whyNoRoom(why)) }
 
 // whyNoRoom turns an error of makeRoom into what people can do something about.
-func (n *Node) whyNoRoom(err error) error {
+func (rm *room) whyNoRoom(err error) error {
 	switch {
-	case n.Level() < 2:
+	case rm.circle.Level() < 2:
 		return ErrOldBox
 	case errors.Is(err, errNoRoom), errors.Is(err, chunk.ErrFull):
 		return err
@@ -118,18 +123,18 @@ func (n *Node) whyNoRoom(err error) error {
 }
 
 // letGo removes rows for good, and has the diary name them.
-func (n *Node) letGo(ctx context.Context, author ident.AccountID, rows []leaving) error {
+func (rm *room) letGo(ctx context.Context, author ident.AccountID, rows []leaving) error {
 	for len(rows) > 0 && ctx.Err() == nil {
 		space, op := rows[0].Space, catalog.Op{Kind: catalog.Purge}
 		var names []string
 		for ; len(rows) > 0 && rows[0].Space == space && len(names) < catalog.MaxPurge; rows = rows[1:] {
 			op.Purge, names = append(op.Purge, rows[0].Mark), append(names, rows[0].Name)
 		}
-		out, _, err := n.Space(space).Write(context.WithoutCancel(ctx), author, op, 0)
+		out, _, err := rm.spaces.Space(space).Write(context.WithoutCancel(ctx), author, op, 0)
 		if err != nil || out.Status != catalog.Done {
 			return cmp.Or(err, errNoRoom)
 		}
-		n.room.untold.add(tiding{directory.RoomMade, author}, names...)
+		rm.diary.untold.add(tiding{directory.RoomMade, author}, names...)
 	}
 	return ctx.Err()
 }
@@ -142,7 +147,7 @@ type roomCall struct {
 
 // roomElsewhere makes room for a write at as many voters as a majority needs: those where least must go.
 func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
-	r, size := s.n.room, w.Op.Content.Size
+	r, size := s.room, w.Op.Content.Size
 	if r.there.Acquire(ctx, 1) != nil {
 		return
 	}
@@ -152,10 +157,10 @@ func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
 	}
 	rows, err := s.askForRoom(ctx, roomCall{w.Author, *w.Op.Content})
 	if err == nil {
-		err = s.n.letGo(ctx, w.Author, rows)
+		err = s.room.letGo(ctx, w.Author, rows)
 	}
 	if err != nil {
-		s.n.log.Debug("no room in other houses", "shard", s.id, "err", err)
+		s.log.Debug("no room in other houses", "shard", s.id, "err", err)
 		r.refused[s.id] = refusal{size, time.Now()}
 	}
 }
@@ -164,11 +169,11 @@ func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
 func (s *Space) askForRoom(ctx context.Context, call roomCall) (rows []leaving, err error) {
 	m := s.membership()
 	var holders []ident.ReplicaID
-	if s.n.hasBytes(&call.Content) {
-		holders = m.ReplicasOf(s.n.cfg.Box)
+	if s.contents.hasBytes(&call.Content) {
+		holders = m.ReplicasOf(s.cfg.Box)
 	}
 	chosen := map[leaving]bool{}
-	for _, o := range s.n.roomOffers(ctx, s.pushOrder(m), call) {
+	for _, o := range s.room.offers(ctx, s.pushOrder(m), call) {
 		for _, row := range o.rows {
 			if !chosen[row] {
 				chosen[row], rows = true, append(rows, row)
@@ -187,15 +192,15 @@ type roomOffer struct {
 	rows []leaving
 }
 
-// roomOffers returns the offers of boxes, the shortest first.
-func (n *Node) roomOffers(ctx context.Context, boxes []ident.BoxID, call roomCall) []roomOffer {
+// offers returns the offers of boxes, the shortest first.
+func (rm *room) offers(ctx context.Context, boxes []ident.BoxID, call roomCall) []roomOffer {
 	ctx, end := context.WithTimeout(ctx, roomFor)
 	defer end()
 	offers := make([]roomOffer, len(boxes))
 	var all sync.WaitGroup
 	for i, box := range boxes {
 		all.Go(func() {
-			if rows, err := askList[leaving](ctx, n, box, serviceRoom, call); err == nil {
+			if rows, err := askList[leaving](ctx, rm.circle, box, serviceRoom, call); err == nil {
 				offers[i] = roomOffer{box, rows}
 			}
 		})
@@ -205,13 +210,13 @@ func (n *Node) roomOffers(ctx context.Context, boxes []ident.BoxID, call roomCal
 	return slices.DeleteFunc(offers, func(o roomOffer) bool { return o.box == "" })
 }
 
-func (n *Node) serveRoom(ctx context.Context, _ ident.BoxID, call roomCall) ([]leaving, error) {
+func (rm *room) serve(ctx context.Context, _ ident.BoxID, call roomCall) ([]leaving, error) {
 	rest, missing := call.Content.Size, map[chunk.Hash]bool{}
 	if call.Content.Depth > 0 { // its listings
 		rest += (rest/chunk.Size + 1) * int64(len(chunk.Hash{}))
 	}
-	err := n.walk(ctx, &call.Content, func(h chunk.Hash) {
-		size := n.cfg.Chunks.SizeOf(h)
+	err := rm.contents.walk(ctx, &call.Content, func(h chunk.Hash) {
+		size := rm.cfg.Chunks.SizeOf(h)
 		if rest -= size; size == 0 {
 			missing[h] = true
 		}
@@ -220,5 +225,5 @@ func (n *Node) serveRoom(ctx context.Context, _ ident.BoxID, call roomCall) ([]l
 		return nil, err
 	}
 	rest = min(rest, int64(len(missing))*chunk.Size)
-	return n.findRoom(ctx, call.Author, need{rest, rest})
+	return rm.find(ctx, call.Author, need{rest, rest})
 }

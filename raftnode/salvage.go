@@ -12,13 +12,13 @@ import (
 // are offered again, as if they came from the journal.
 
 // useReadable makes use of what can be read of the log, once in the life of a replica.
-func (n *Node) useReadable(rep *replica) error {
-	if rep.readable || n.cfg.Salvaged == nil {
+func (h *healer) useReadable(rep *replica) error {
+	if rep.readable || h.cfg.Salvaged == nil {
 		return nil
 	}
-	rest, err := n.applyReadable(rep)
+	rest, err := h.applyReadable(rep)
 	if err == nil {
-		err = n.recovery.Keep(rep.Shard, rest)
+		err = h.recovery.Keep(rep.Shard, rest)
 	}
 	if err != nil {
 		return fmt.Errorf("salvage: %w", err)
@@ -29,8 +29,8 @@ func (n *Node) useReadable(rep *replica) error {
 
 // applyReadable applies the entries that can be read and follow the state, as long as this replica
 // decided alone, and returns the writes behind the first gap.
-func (n *Node) applyReadable(rep *replica) (rest []catalog.Write, err error) {
-	all, err := n.cfg.Salvaged()
+func (h *healer) applyReadable(rep *replica) (rest []catalog.Write, err error) {
+	all, err := h.cfg.Salvaged()
 	if err != nil {
 		return nil, err
 	}

@@ -20,9 +20,9 @@ const (
 )
 
 // keepSeconds keeps the second copies up to date, one at a time.
-func (n *Node) keepSeconds(ctx context.Context) {
+func (u *upkeep) keepSeconds(ctx context.Context) {
 	for ctx.Err() == nil {
-		for _, rep := range n.held() {
+		for _, rep := range u.replicas.all() {
 			if rep.secondDue() && ctx.Err() == nil {
 				rep.keepSecond()
 				rep.work.put(rep.cutLog)
@@ -50,13 +50,13 @@ func (r *replica) secondDue() bool {
 	case last.failed:
 		return time.Since(last.at) >= secondRetry
 	}
-	return second == 0 || r.Shard == ident.CircleShard || durable >= second+r.n.cfg.CutEntries || time.Since(last.at) >= secondEvery
+	return second == 0 || r.Shard == ident.CircleShard || durable >= second+r.cfg.CutEntries || time.Since(last.at) >= secondEvery
 }
 
 func (r *replica) keepSecond() {
-	err := r.State.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.n.cfg.Chunks.Lacks(bytes) == 0 })
+	err := r.State.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.cfg.Chunks.Lacks(bytes) == 0 })
 	if err != nil && !errors.Is(err, kv.ErrClosed) {
-		r.n.log.Warn("no second copy", "shard", r.Shard, "err", err)
+		r.log.Warn("no second copy", "shard", r.Shard, "err", err)
 	}
 	r.seconded.Store(&seconded{time.Now(), err != nil})
 }
@@ -73,9 +73,9 @@ func (r *replica) secondNeeds() uint64 {
 func (r *replica) checkSecond(ctx context.Context) error {
 	err := r.State.CheckSecond(ctx)
 	if errors.Is(err, kv.ErrDamaged) {
-		r.n.log.Error("second copy damaged", "shard", r.Shard, "err", err)
+		r.log.Error("second copy damaged", "shard", r.Shard, "err", err)
 		r.keepSecond()
-		r.n.mended(r.Shard, mends{states: 1})
+		r.health.mended(r.Shard, mends{states: 1})
 	}
 	return err
 }

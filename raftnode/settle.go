@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
@@ -16,6 +16,18 @@ import (
 	"redhen/raftnode/entry"
 	"redhen/raftnode/member"
 )
+
+// settler has an entry committed, wherever the leader of its shard is, and tells what became of it.
+type settler struct {
+	*base
+	loop *loop
+
+	turn atomic.Uint64 // whom to ask next, where no leader is known
+
+	mu      sync.Mutex // guards what follows
+	waiting map[awaited][]chan entry.Result
+	leaders map[ident.ShardID]ident.BoxID // of shards not held here, as last heard
+}
 
 // serviceSettle is the service by which a box has an entry committed by the leader.
 const serviceSettle = "redhen/settle/1"
@@ -36,54 +48,54 @@ type awaited struct {
 }
 
 // settled tells those who wait for an entry; by the applier.
-func (n *Node) settled(r *replica, res entry.Result) {
+func (s *settler) settled(r *replica, res entry.Result) {
 	what := awaited{r.Shard, res.Key}
-	n.mu.Lock()
-	waiting := n.waiting[what]
-	delete(n.waiting, what)
-	n.mu.Unlock()
+	s.mu.Lock()
+	waiting := s.waiting[what]
+	delete(s.waiting, what)
+	s.mu.Unlock()
 	for _, w := range waiting {
 		w <- res // has room for one
 	}
 	if r.Shard == ident.CircleShard {
-		n.circleNews()
+		s.on.circleNews()
 	}
 }
 
-// await registers for an entry's result before it is proposed.
-func (n *Node) await(what awaited) (<-chan entry.Result, func()) {
+// expect registers for an entry's result before it is proposed.
+func (s *settler) expect(what awaited) (<-chan entry.Result, func()) {
 	ch := make(chan entry.Result, 1)
-	n.mu.Lock()
-	n.waiting[what] = append(n.waiting[what], ch)
-	n.mu.Unlock()
+	s.mu.Lock()
+	s.waiting[what] = append(s.waiting[what], ch)
+	s.mu.Unlock()
 	return ch, func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		rest := slices.DeleteFunc(n.waiting[what], func(c chan entry.Result) bool { return c == ch })
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		rest := slices.DeleteFunc(s.waiting[what], func(c chan entry.Result) bool { return c == ch })
 		if len(rest) == 0 {
-			delete(n.waiting, what)
+			delete(s.waiting, what)
 		} else {
-			n.waiting[what] = rest
+			s.waiting[what] = rest
 		}
 	}
 }
 
 // settle has an entry committed, wherever the leader is, through as many tries
 // as ctx allows. The result is in this box's state, unless its replica lags.
-func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
-	here, cancel := n.await(awaited{shard, key})
+func (s *settler) settle(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
+	here, cancel := s.expect(awaited{shard, key})
 	defer cancel()
 	wait := retryMin
 	for {
-		res, err := n.attempt(ctx, shard, key, e, here)
+		res, err := s.attempt(ctx, shard, key, e, here)
 		if err == nil {
 			return res, nil
 		}
 		if ctx.Err() != nil {
-			return entry.Result{}, n.unsettled(shard, err)
+			return entry.Result{}, s.unsettled(shard, err)
 		}
-		n.log.Debug("settle again", "shard", shard, "err", err)
-		if rep := n.replica(shard); rep != nil {
+		s.log.Debug("settle again", "shard", shard, "err", err)
+		if rep := s.replicas.get(shard); rep != nil {
 			rep.wake() // the leader it knows may be gone
 		}
 		select {
@@ -98,9 +110,9 @@ func (n *Node) settle(ctx context.Context, shard ident.ShardID, key string, e en
 
 // unsettled says why an entry was not settled in time: where this box is a majority by
 // itself, no house was missing.
-func (n *Node) unsettled(shard ident.ShardID, err error) error {
-	if rep := n.replica(shard); rep != nil && rep.failure() == nil {
-		if m := rep.Members(); m.Majority(m.ReplicasOf(n.cfg.Box)) {
+func (s *settler) unsettled(shard ident.ShardID, err error) error {
+	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
+		if m := rep.Members(); m.Majority(m.ReplicasOf(s.cfg.Box)) {
 			return fmt.Errorf("%w: %v", ErrLate, err) // what it wraps may blame houses
 		}
 	}
@@ -108,21 +120,21 @@ func (n *Node) unsettled(shard ident.ShardID, err error) error {
 }
 
 // attempt tries once, at the leader that is known.
-func (n *Node) attempt(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, here <-chan entry.Result) (entry.Result, error) {
+func (s *settler) attempt(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, here <-chan entry.Result) (entry.Result, error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	leader, err := n.leaderOf(ctx, shard)
+	leader, err := s.leaderOf(ctx, shard)
 	if err != nil {
 		return entry.Result{}, err
 	}
 	there := make(chan settleReply, 1)
 	failed := make(chan error, 1)
-	if leader == n.cfg.Box {
-		n.mail.put(func() { failed <- n.propose(shard, n.cfg.Box, e) })
+	if leader == s.cfg.Box {
+		s.mail.put(func() { failed <- s.loop.propose(shard, s.cfg.Box, e) })
 	} else {
-		n.spawn(func(context.Context) { n.askLeader(ctx, leader, settleCall{shard, key, e}, there, failed) })
+		s.spawn(func(context.Context) { s.askLeader(ctx, leader, settleCall{shard, key, e}, there, failed) })
 	}
-	rep := n.replica(shard)
+	rep := s.replicas.get(shard)
 	holds := rep != nil && rep.failure() == nil
 	var answered settleReply
 	var lagging <-chan time.Time
@@ -147,89 +159,6 @@ func (n *Node) attempt(ctx context.Context, shard ident.ShardID, key string, e e
 	}
 }
 
-// propose hands an entry to the raft group that this box leads; on the loop.
-func (n *Node) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) error {
-	g := n.groups[shard]
-	if g == nil || !g.leads() {
-		return errNotLeader
-	}
-	if err := g.rep.failure(); err != nil {
-		return err
-	}
-	if e.Kind == entry.Write && (g.changing() || g.brakes(e.Holders)) {
-		return errChanging
-	}
-	if e.Kind == entry.Write {
-		var err error
-		if e.Body, err = g.stamp(e.Body); err != nil {
-			return err
-		}
-	}
-	if e.Kind == entry.Command {
-		if err := g.mayPropose(e.Body); err != nil {
-			return err
-		}
-	}
-	b := e.Encode()
-	if _, err := entry.Decode(b); err != nil { // applied, it would stop the shard everywhere
-		return err
-	}
-	g.touch()
-	if err := g.rn.Propose(b); err != nil {
-		return err
-	}
-	g.wrote(by)
-	return nil
-}
-
-var (
-	errNotLeader = errors.New("this box does not lead the shard")
-	errChanging  = errors.New("the shard's members are being changed")
-)
-
-// changing reports whether a change of membership may stand in the log that is not
-// in force here. A write behind it would be committed by the majority before it and
-// be answered as kept by the one after it: when a second house begins to vote, as
-// kept in two houses, of which one has it. It is refused until the change is in force.
-func (g *group) changing() bool {
-	return g.confAsked || g.rn.BasicStatus().Applied < g.confAt
-}
-
-// noteTail follows where the log ends, and where the last change of membership stands in it.
-func (g *group) noteTail(entries []*pb.Entry) {
-	for i, e := range entries {
-		if i == 0 && e.GetIndex() <= g.confAt { // replaced
-			g.confAt = e.GetIndex() - 1
-		}
-		if t := e.GetType(); t == pb.EntryConfChange || t == pb.EntryConfChangeV2 {
-			g.confAt = e.GetIndex()
-		}
-		g.tail = e.GetIndex()
-	}
-}
-
-// wrote lets leadership follow a box that keeps writing.
-func (g *group) wrote(by ident.BoxID) {
-	if g.writer.box != by {
-		g.writer = writerRun{box: by}
-	}
-	g.writer.n++
-	now := g.n.now()
-	to := g.mem.ReplicaOf(by)
-	if by == g.n.cfg.Box || g.writer.n < writerRunLength || now.Sub(g.lastMove) < leaderMoveEvery ||
-		!g.mem.IsVoter(to) || g.mem.Joint() || g.n.owesChunks(by, g.shard) || !g.fitToLead(to) {
-		return
-	}
-	g.lastMove = now
-	g.n.log.Info("leadership follows the writer", "shard", g.shard, "box", by.Short())
-	g.rn.TransferLeader(uint64(to))
-}
-
-func (g *group) fitToLead(id ident.ReplicaID) bool {
-	last, err := g.rep.Log.LastIndex()
-	return err == nil && g.rn.Status().Progress[uint64(id)].Match+matchSlack >= last
-}
-
 // settleCall asks the leader of a shard to have an entry committed.
 type settleCall struct {
 	Shard ident.ShardID `cbor:"1,keyasint"`
@@ -251,32 +180,32 @@ func (r settleReply) result(key string) entry.Result {
 }
 func (r settleReply) again() bool { return r.result("").Again() }
 
-func (n *Node) askLeader(ctx context.Context, leader ident.BoxID, call settleCall, there chan<- settleReply, failed chan<- error) {
+func (s *settler) askLeader(ctx context.Context, leader ident.BoxID, call settleCall, there chan<- settleReply, failed chan<- error) {
 	var reply settleReply
-	err := n.line.Call(ctx, leader, serviceSettle, call, &reply)
+	err := s.line.Call(ctx, leader, serviceSettle, call, &reply)
 	switch {
 	case err != nil:
-		n.forgetLeader(call.Shard)
+		s.forgetLeader(call.Shard)
 		failed <- err
 	case !reply.Done:
-		n.rememberLeader(call.Shard, reply.Leader)
+		s.rememberLeader(call.Shard, reply.Leader)
 		failed <- errNotLeader
 	default:
-		n.rememberLeader(call.Shard, leader)
+		s.rememberLeader(call.Shard, leader)
 		there <- reply
 	}
 }
 
-// serveSettle answers a settleCall. A box may only bring writes of its own.
-func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, call settleCall) (settleReply, error) {
+// serve answers a settleCall. A box may only bring writes of its own.
+func (s *settler) serve(ctx context.Context, from ident.BoxID, call settleCall) (settleReply, error) {
 	if err := mayBring(from, call); err != nil {
-		n.log.Warn("call refused", "service", serviceSettle, "box", from.Short(), "err", err)
+		s.log.Warn("call refused", "service", serviceSettle, "box", from.Short(), "err", err)
 		return settleReply{}, err
 	}
-	here, cancel := n.await(awaited{call.Shard, call.Key})
+	here, cancel := s.expect(awaited{call.Shard, call.Key})
 	defer cancel()
 	failed := make(chan error, 1)
-	n.mail.put(func() { failed <- n.propose(call.Shard, from, call.Entry) })
+	s.mail.put(func() { failed <- s.loop.propose(call.Shard, from, call.Entry) })
 	timeout := time.After(attemptFor)
 	for {
 		select {
@@ -284,7 +213,7 @@ func (n *Node) serveSettle(ctx context.Context, from ident.BoxID, call settleCal
 			return settleReply{Done: true, Write: res.Write, Command: res.Command, Kept: res.Kept}, nil
 		case err := <-failed:
 			if err != nil {
-				return settleReply{Leader: n.hintLeader(call.Shard)}, nil
+				return settleReply{Leader: s.hintLeader(call.Shard)}, nil
 			}
 		case <-timeout:
 			return settleReply{}, ErrLate

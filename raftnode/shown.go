@@ -5,7 +5,10 @@ import (
 	"slices"
 	"sync"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 )
 
@@ -65,4 +68,127 @@ func (c *shown) begins(rep *replica, applied uint64, ws []catalog.Write) bool {
 		return true
 	}
 	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID && a.Level == b.Level })
+}
+
+// view shows the state here with this box's unsettled writes on top, each once.
+func (s *Space) view(rep *replica, fn func(catalog.View) error) error {
+	return s.viewAt(rep, func(v catalog.View, _ uint64, _ catalog.Digest) error { return fn(v) })
+}
+
+// viewAt is view that tells the index of the state, and a digest of the writes on top.
+func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, open catalog.Digest) error) error {
+	ws := s.above(rep)
+	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
+		if len(ws) == 0 {
+			s.shown.forget()
+			return fn(catalog.View{Reader: r}, applied, catalog.Digest{})
+		}
+		layer, open, err := s.shown.over(rep, r, applied, ws)
+		if err != nil {
+			return err
+		}
+		return fn(catalog.View{Reader: layer}, applied, open)
+	})
+}
+
+// above returns what readers here see above the state of a replica: what this box keeps, and while the space is apart
+// all that the log has, too. A part of that was decided, and answered as kept in two houses; which, only a box knows that is away.
+func (s *Space) above(rep *replica) []catalog.Write {
+	ws := s.out.Visible()
+	tail := rep.undecided
+	if !rep.apart() {
+		tail = rep.stillShown
+	}
+	if rep.in() == logless {
+		tail = rep.readableTail
+	}
+	if tail := tail(); len(tail) > 0 {
+		return append(tail, ws...)
+	}
+	return ws
+}
+
+// viewWith shows the state of a replica with writes on top that it may not have yet.
+func viewWith(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
+	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
+		layer := kv.NewLayer(r)
+		if _, err := overlay(layer, applied, ws); err != nil {
+			return err
+		}
+		return fn(catalog.View{Reader: layer})
+	})
+}
+
+// overlay applies writes to a layer. One that builds on another which comes later
+// in the list, as may be after a restart, is tried again behind it. It returns how
+// many found nothing to build on.
+func overlay(layer *kv.Layer, index uint64, ws []catalog.Write) (left int, err error) {
+	for progress := true; progress && len(ws) > 0; {
+		var again []catalog.Write
+		for _, w := range ws {
+			index++
+			out, err := catalog.Apply(layer, index, w, nil)
+			if err != nil {
+				return 0, err
+			}
+			if out.Status == catalog.Unresolved {
+				again = append(again, w)
+			}
+		}
+		progress = len(again) < len(ws)
+		ws = again
+	}
+	return len(ws), nil
+}
+
+// stillShown returns what undecided returned last until the state here has decided all of it: whoever has seen a file
+// is not to miss it while the others come back, and the line, perhaps, goes again.
+//
+// Its last entry is decided when the state has it, or one of a later term: that leader had it in its log, or never will.
+func (r *replica) stillShown() []catalog.Write {
+	r.rest.Lock()
+	defer r.rest.Unlock()
+	if index, term := r.State.Applied(); index >= r.rest.end.Index || term > r.rest.end.Term {
+		r.rest.end, r.rest.writes = entry.Position{}, nil
+	}
+	return r.rest.writes
+}
+
+// undecided returns the writes that the log has beyond the state, with room for no more.
+func (r *replica) undecided() []catalog.Write {
+	end, applied := r.LogEnd(), r.Applied()
+	if end.Index <= applied {
+		return nil
+	}
+	r.rest.Lock()
+	defer r.rest.Unlock()
+	if r.rest.end != end || r.rest.applied != applied {
+		ws, err := r.tailWrites()
+		if err != nil {
+			r.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
+			return nil
+		}
+		for i := range ws {
+			ws[i].Floor = 0 // it would hide what this box keeps, which comes behind
+		}
+		r.rest.end, r.rest.applied, r.rest.writes = end, applied, slices.Clip(ws)
+	}
+	return r.rest.writes
+}
+
+// ownTail returns the writes of this box that its log has beyond the state.
+func (r *replica) ownTail() ([]catalog.Write, error) {
+	ws, err := r.tailWrites()
+	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.cfg.Box }), err
+}
+
+// tailWrites returns the writes that the log has beyond the state, in their order.
+func (r *replica) tailWrites() (ws []catalog.Write, err error) {
+	err = r.Tail(func(e *pb.Entry) error {
+		if w, ok := entry.WriteOf(e); ok {
+			ws = append(ws, w)
+		}
+		return nil
+	})
+	return ws, err
 }

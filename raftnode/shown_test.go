@@ -128,7 +128,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 			s, _ := waitingSpace(t, 0)
 			mesh := transport.NewMesh(1)
 			defer mesh.Close()
-			s.n.line.Net = mesh.Join(s.n.cfg.Box)
+			s.line.Net = mesh.Join(s.cfg.Box)
 			var ask []ident.BoxID
 			for i, kind := range boxes {
 				box := ident.BoxID(fmt.Sprint("box ", i))

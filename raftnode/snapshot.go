@@ -40,7 +40,7 @@ type ownSnapshot struct {
 func (r *replica) ownSnapshot() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.n.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.Members().Conf) {
+	if s := r.snapshot; s != nil && r.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.Members().Conf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.making {
@@ -57,14 +57,14 @@ func (r *replica) makeSnapshot() {
 	defer r.mu.Unlock()
 	r.making = false
 	if err != nil {
-		r.n.log.Warn("make snapshot", "shard", r.Shard, "err", err)
+		r.log.Warn("make snapshot", "shard", r.Shard, "err", err)
 		return
 	}
 	if old := r.snapshot; old != nil && old.path != s.path {
 		r.withdraw(old)
 	}
 	r.snapshot = s
-	r.n.exchange.Offer(s.ref.Name, s.path)
+	r.exchange.Offer(s.ref.Name, s.path)
 }
 
 // copyState copies a state into a file whose name begins with base.
@@ -78,9 +78,9 @@ func (r *replica) copyState(of *disk.Replica, base string) (*ownSnapshot, error)
 		meta: &pb.SnapshotMetadata{
 			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: of.Members().Conf,
 		},
-		ref:  snapshotRef{r.n.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
+		ref:  snapshotRef{r.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
 		path: path,
-		made: r.n.now(),
+		made: r.now(),
 	}, nil
 }
 
@@ -89,7 +89,7 @@ func (r *replica) copyState(of *disk.Replica, base string) (*ownSnapshot, error)
 func (r *replica) dropSnapshot(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.ended; e != nil && r.n.now().Sub(e.made) > snapshotPatience {
+	if e := r.ended; e != nil && r.now().Sub(e.made) > snapshotPatience {
 		r.withdraw(e)
 		r.ended = nil
 	}
@@ -97,15 +97,15 @@ func (r *replica) dropSnapshot(sending bool) {
 	switch {
 	case s == nil:
 	case sending:
-		s.made = r.n.now()
-	case r.n.now().Sub(s.made) > 5*snapshotHold:
+		s.made = r.now()
+	case r.now().Sub(s.made) > 5*snapshotHold:
 		r.withdraw(s)
 		r.snapshot = nil
 	}
 }
 
 func (r *replica) withdraw(s *ownSnapshot) {
-	r.n.exchange.Withdraw(s.ref.Name)
+	r.exchange.Withdraw(s.ref.Name)
 	os.Remove(s.path)
 }
 
@@ -126,25 +126,25 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	}
 	var ref snapshotRef
 	if err := wire.Unmarshal(m.GetSnapshot().GetData(), &ref); err != nil || ref.Box != from {
-		g.n.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
+		g.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
 	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.Applied() {
 		g.stepForeign(from, m) // raft answers with what it has
 		return
 	}
-	ctx, end := context.WithCancel(g.n.life)
+	ctx, end := context.WithCancel(g.lifetime)
 	move(&g.intake, fetching)
 	g.fetch = fetch{from: from, term: m.GetTerm(), end: end}
 	dst := g.rep.receivedPath(m.GetSnapshot().GetMetadata().GetIndex())
-	g.n.spawn(func(context.Context) {
+	g.spawn(func(context.Context) {
 		defer end()
 		g.rep.dropReceived(dst)
-		err := g.n.exchange.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
+		err := g.exchange.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
 		if err == nil {
 			err = g.rep.followedBy(dst)
 		}
-		g.n.mail.put(func() { g.fetched(from, m, err) })
+		g.mail.put(func() { g.fetched(from, m, err) })
 	})
 }
 
@@ -172,7 +172,7 @@ func (r *replica) dropReceived(keep string) {
 func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 	next := g.fetch.next
 	move(&g.intake, noSnapshot)
-	if g.n.groups[g.shard] != g || g.standing == parted {
+	if g.loop.groups[g.shard] != g || g.standing == parted {
 		return
 	}
 	if next != nil {
@@ -180,8 +180,8 @@ func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 		return
 	}
 	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errParted) && index > g.rep.Applied() {
-		_ = os.Rename(g.rep.receivedPath(index), g.n.folder.ShardPath(g.shard, statedir.DotTheirs)) // else it comes once more
-		g.part(from, m.GetTerm(), index)
+		_ = os.Rename(g.rep.receivedPath(index), g.folder.ShardPath(g.shard, statedir.DotTheirs)) // else it comes once more
+		g.on.parted(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
 		g.stepForeign(from, m)
@@ -191,14 +191,14 @@ func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
 		}
 		err = errors.New("raft has no use for it")
 	}
-	g.n.log.Info("snapshot did not help", "shard", g.shard, "box", from.Short(), "err", err)
+	g.log.Info("snapshot did not help", "shard", g.shard, "box", from.Short(), "err", err)
 	g.tellLost(from)
 }
 
 // tellLost has the sender of a snapshot begin anew.
 func (g *group) tellLost(to ident.BoxID) {
 	lost := lostPart{g.shard, g.id}
-	g.n.post(to, func(f *frame) { f.Lost = append(f.Lost, lost) }, 32)
+	g.loop.post(to, func(f *frame) { f.Lost = append(f.Lost, lost) }, 32)
 }
 
 // hearLost lets raft try again.
@@ -220,7 +220,7 @@ func (g *group) followSnapshots() {
 		switch {
 		case !ok || pr.PendingSnapshot == 0:
 			delete(g.sending, id)
-		case !g.n.beats.alive(g.boxOf(id)) || g.n.now().Sub(since) > snapshotPatience:
+		case !g.loop.beats.alive(g.boxOf(id)) || g.now().Sub(since) > snapshotPatience:
 			g.hearLost(lostPart{g.shard, id})
 		}
 	}
@@ -228,8 +228,8 @@ func (g *group) followSnapshots() {
 
 // resendTo begins anew the snapshots under way to a box that is new, back or
 // restarted: what it had of them may be gone, and raft would wait for its answer.
-func (n *Node) resendTo(box ident.BoxID) {
-	for _, g := range n.groups {
+func (l *loop) resendTo(box ident.BoxID) {
+	for _, g := range l.groups {
 		if id := g.mem.ReplicaOf(box); id != 0 && !g.sending[id].IsZero() {
 			g.hearLost(lostPart{g.shard, id})
 		}

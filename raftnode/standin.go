@@ -22,7 +22,7 @@ func (r *replica) records() *kv.Store {
 
 // makeshift returns what can answer for a replica that waits to be healed, nil when there is nothing.
 func (s *Space) makeshift() *replica {
-	switch rep := s.n.replica(s.id); {
+	switch rep := s.replicas.get(s.id); {
 	case rep == nil:
 	case rep.standIn != nil:
 		return rep.standIn
@@ -35,7 +35,7 @@ func (s *Space) makeshift() *replica {
 // stranded returns the makeshift while a box that has friends hears none that holds the space.
 func (s *Space) stranded() *replica {
 	rep := s.makeshift()
-	if rep == nil || s.n.peers.None() || slices.ContainsFunc(s.n.holders(s.id), s.n.peers.MayBeThere) {
+	if rep == nil || s.peers.None() || slices.ContainsFunc(s.circle.holders(s.id), s.peers.MayBeThere) {
 		return nil
 	}
 	return rep
@@ -52,10 +52,10 @@ func (s *Space) serving() *replica {
 // readableTail returns the writes beyond the state that can be read of a lost log, with room for no more.
 func (r *replica) readableTail() []catalog.Write {
 	r.salvaged.Do(func() {
-		if r.n.cfg.Salvaged == nil {
+		if r.cfg.Salvaged == nil {
 			return
 		}
-		all, _ := r.n.cfg.Salvaged() // then the state is all that is shown
+		all, _ := r.cfg.Salvaged() // then the state is all that is shown
 		at := r.StateEnd()
 		for _, e := range all[r.Shard] {
 			if e.GetIndex() > at.Index && e.GetTerm() >= at.Term {

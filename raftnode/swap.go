@@ -36,7 +36,7 @@ func (g *group) brakes(holders []ident.ReplicaID) bool {
 }
 
 func (g *group) braking(target []ident.ReplicaID) bool {
-	return len(target) > 0 && slices.Equal(g.brake.target, target) && g.n.now().Sub(g.brake.since) < brakeFor
+	return len(target) > 0 && slices.Equal(g.brake.target, target) && g.now().Sub(g.brake.since) < brakeFor
 }
 
 // mayLeave reports whether the voters that are not in target may go: a majority of
@@ -55,15 +55,15 @@ func (g *group) mayLeave(target []ident.ReplicaID) bool {
 	if g.braking(target) {
 		return g.covered(target)
 	}
-	if now := g.n.now(); !slices.Equal(g.brake.target, target) || now.Sub(g.brake.since) > g.brake.rest() {
+	if now := g.now(); !slices.Equal(g.brake.target, target) || now.Sub(g.brake.since) > g.brake.rest() {
 		g.brake = brake{target: slices.Clone(target), tail: g.tail, since: now}
-		g.n.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.tail)
+		g.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.tail)
 	}
 	return false
 }
 
 func (g *group) heard(ids []ident.ReplicaID) []ident.ReplicaID {
-	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.n.beats.alive(g.boxOf(id)) })
+	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.loop.beats.alive(g.boxOf(id)) })
 }
 
 // covered reports whether of every entry a majority of target has the chunks: by

@@ -2,50 +2,52 @@ package raftnode
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/tally"
 )
 
-// Sizes returns the bytes of each space that a box holds, this box too, as it told last: files,
-// older versions and what was removed, rounded up by at most 1 MiB or a sixteenth. A box
-// that was not heard since the start is missing, and all are below level 2.
-func (n *Node) Sizes() map[ident.BoxID]map[ident.ShardID]int64 {
-	return n.tallies.Sizes(n.cfg.Box, n.peers.Others())
+// counter keeps the sizes and counts of package tally up to date, and looks after replicas that are behind theirs.
+type counter struct {
+	*base
+	copies *copies
 }
 
-// keepTallies does what the loop must not wait for: it reads the states, and saves the counts.
-func (n *Node) keepTallies(ctx context.Context) {
+// run does what the loop must not wait for: it reads the states, and saves the counts.
+func (ct *counter) run(ctx context.Context) {
 	look, save := time.NewTicker(beatEvery), time.NewTicker(countsEvery)
 	defer look.Stop()
 	defer save.Stop()
-	defer n.saveCounts()
+	defer ct.save()
 	for {
-		n.measure()
+		ct.measure()
 		select {
 		case <-ctx.Done():
 			return
 		case <-look.C:
 		case <-save.C:
-			n.saveCounts()
+			ct.save()
 		}
 	}
 }
 
 // measure brings this box's own rows up to date.
-func (n *Node) measure() {
-	if n.Level() < 2 {
-		n.tallies.Note(nil, false)
+func (ct *counter) measure() {
+	if ct.circle.Level() < 2 {
+		ct.tallies.Note(nil, false)
 		return
 	}
-	n.tallies.Note(n.changedRows(n.tallies.Own()), true)
+	ct.tallies.Note(ct.changedRows(ct.tallies.Own()), true)
 }
 
-func (n *Node) changedRows(since map[ident.ShardID]tally.Count) (rows []tally.Row) {
-	replicas := n.held()
+func (ct *counter) changedRows(since map[ident.ShardID]tally.Count) (rows []tally.Row) {
+	replicas := ct.replicas.all()
 	for shard, rep := range replicas {
 		if c, ok := rep.count(); ok && c != since[shard] {
 			if size, err := rep.size(); err == nil { // else it is being mended, or given up
@@ -71,4 +73,64 @@ func (r *replica) size() (size int64, err error) {
 		return nil
 	})
 	return size, err
+}
+
+// count returns the last entry applied, if the log has it on disk.
+// Invariant: it is committed, so this replica's log never again ends before it. The end of
+// the log would not do: a leader may take that back.
+func (r *replica) count() (tally.Count, bool) {
+	index, term := r.State.Applied()
+	logged, err := r.Log.Term(index)
+	c := tally.Count{Shard: r.Shard, Replica: r.ID, At: entry.Position{Term: term, Index: index}}
+	return c, err == nil && logged == term && index > 0 && r.failure() == nil
+}
+
+// open notes where the logs end, and reads what is remembered of the others.
+func (ct *counter) open() {
+	var found []tally.Count
+	for shard, rep := range ct.replicas.all() {
+		found = append(found, tally.Count{Shard: shard, Replica: rep.ID, At: rep.LogEnd()})
+	}
+	ct.tallies.Begin(found, ct.circle.Level() >= 2, ct.circle.everybody())
+	ct.tallies.Load(ct.folder.Path(statedir.Counts))
+}
+
+func (ct *counter) save() {
+	if err := ct.tallies.Save(ct.folder.Path(statedir.Counts), ct.peers.Others()); err != nil {
+		ct.log.Warn("save counts", "err", err) // tried again when one changes
+	}
+}
+
+// watchBehind ends the wait for a count that no box of the circle reaches any more.
+func (ct *counter) watchBehind(ctx context.Context) {
+	for pause(ctx, debtRetry) {
+		for _, rep := range ct.replicas.all() {
+			had, behind := rep.missed()
+			if !behind {
+				continue
+			}
+			if mayLead, kept := ct.whoReaches(ctx, rep, had); !mayLead {
+				ct.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", had.Index, "lost", !kept)
+				ct.tallies.GiveUp(rep.Shard, rep.ID, !kept)
+			}
+		}
+	}
+}
+
+// whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: one that waits
+// to be healed has as much, and may be waiting for a leader itself.
+func (ct *counter) whoReaches(ctx context.Context, rep *replica, had entry.Position) (mayLead, kept bool) {
+	holders, m := ct.circle.whomToAsk(rep.Shard), rep.Members()
+	for _, box := range ct.peers.Others() {
+		if m.ReplicaOf(box) == 0 && !slices.Contains(holders, box) {
+			continue
+		}
+		r, err := ct.copies.askLog(ctx, box, rep.Shard)
+		reaches := r.End.Reaches(had)
+		if err != nil || reaches && r.Have {
+			return true, true
+		}
+		kept = kept || reaches
+	}
+	return false, kept
 }

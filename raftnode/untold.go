@@ -48,28 +48,28 @@ func (u *untold) take() map[tiding][]string {
 	return names
 }
 
-// keepTelling writes them into the diary: at once, and ever more seldom while more come, so
+// run writes them into the diary: at once, and ever more seldom while more come, so
 // that a thousand photos do not push everything else out of it.
-func (n *Node) keepTelling(ctx context.Context) error {
+func (dy *diary) run(ctx context.Context) {
 	var began, last time.Time
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-n.room.untold.news:
+			return
+		case <-dy.untold.news:
 		}
 		if time.Since(last) > time.Minute {
 			began = time.Now()
 		}
-		for t, names := range n.room.untold.take() {
+		for t, names := range dy.untold.take() {
 			if t.fate != directory.RoomMade { // a file may have been saved many times
 				slices.Sort(names)
 				names = slices.Compact(names)
 			}
 			c := directory.Command{Diary: directory.Named{Fate: t.fate, Whose: t.whose, Names: names}.Entry()}
 			rand.Read(c.ID[:])
-			for _, err := n.Command(ctx, c); err != nil && ctx.Err() == nil; _, err = n.Command(ctx, c) {
-				n.log.Debug("diary", "err", err)
+			for _, err := dy.settler.Command(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.settler.Command(ctx, c) {
+				dy.log.Debug("diary", "err", err)
 				pause(ctx, retryMax)
 			}
 		}

@@ -40,26 +40,25 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrFull,
 // with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold.
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
-	u := &upload{n: s.n, past: passage{s: s}, author: author, size: size, body: r, ahead: s.n.pushAhead(s.id), puts: semaphore.NewWeighted(manifest.InFlight)}
+	u := &upload{s: s, past: passage{s: s}, author: author, size: size, body: r, ahead: s.pushAhead(), puts: semaphore.NewWeighted(manifest.InFlight)}
 	defer u.ahead.stop()
-	pins := &s.n.care.uploads
-	pins.begin(u)
+	s.uploads.begin(u)
 	c, err := manifest.Build(ctx, u, u.put)
 	if err == nil && len(c.Chunks) == 0 && !u.broke {
 		u.size = c.Size
-		err = u.withRoom(ctx, c.Size, func() error { return s.n.cfg.Chunks.Spare(0) }, func() bool { return s.takesSmall(ctx, c.Size) })
+		err = u.withRoom(ctx, c.Size, func() error { return s.cfg.Chunks.Spare(0) }, func() bool { return s.takesSmall(ctx, c.Size) })
 	}
 	passed := len(u.past.hs) > 0
 	if err == nil && passed && !u.broke {
 		err = u.gather(ctx, c)
 	}
 	if err != nil || u.broke || len(c.Chunks) == 0 {
-		pins.end(u)
+		s.uploads.end(u)
 	} else {
-		pins.await(ctx, u, c, cmp.Or(s.n.cfg.GarbageAfter, garbage.DefaultGrace))
+		s.uploads.await(ctx, u, c, cmp.Or(s.cfg.GarbageAfter, garbage.DefaultGrace))
 	}
 	if u.noRoom != nil && u.stored.Load() > 0 || passed && (err != nil || u.broke) { // it has filled disks
-		s.n.clearSoon()
+		s.room.clearSoon()
 		s.clearOthers()
 	}
 	if u.went && errors.Is(err, chunk.ErrFull) {
@@ -73,7 +72,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 
 // upload is one that runs, or whose content waits for its name.
 type upload struct {
-	n      *Node
+	s      *Space
 	author ident.AccountID
 	size   int64
 	body   io.Reader
@@ -102,12 +101,12 @@ func (u *upload) Read(b []byte) (int, error) {
 
 func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 	err = u.withRoom(ctx, int64(len(b)), func() error {
-		if h, err = u.n.cfg.Chunks.Put(b); err != nil {
+		if h, err = u.s.cfg.Chunks.Put(b); err != nil {
 			return err
 		}
-		u.n.care.uploads.add(u, h)
-		if !u.n.cfg.Chunks.Has(h) { // cleared away before it was pinned
-			if err := u.n.cfg.Chunks.PutNamed(h, b); err != nil {
+		u.s.uploads.add(u, h)
+		if !u.s.cfg.Chunks.Has(h) { // cleared away before it was pinned
+			if err := u.s.cfg.Chunks.PutNamed(h, b); err != nil {
 				return err
 			}
 		}
@@ -116,7 +115,7 @@ func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 		return nil
 	}, func() bool {
 		h = chunk.Sum(b)
-		u.n.care.uploads.add(u, h) // first: the others keep what this box says that it relies on
+		u.s.uploads.add(u, h) // first: the others keep what this box says that it relies on
 		return u.past.pass(ctx, h, b, max(int64(len(b)), u.size-u.stored.Load()))
 	})
 	return h, err
@@ -125,7 +124,7 @@ func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 // gather ends an upload of which chunks went past this box: a majority gets the others, too.
 // Where that cannot be any more, all must find room here.
 func (u *upload) gather(ctx context.Context, c manifest.Content) error {
-	s := u.past.s
+	s := u.s
 	u.ahead.stop()
 	if u.past.to != nil {
 		if _, err := s.spread(ctx, &c); err == nil {
@@ -137,7 +136,7 @@ func (u *upload) gather(ctx context.Context, c manifest.Content) error {
 	for _, h := range passed {
 		b, err := s.get(ctx, h)
 		if err != nil {
-			return u.n.noRoom(chunk.ErrFull, err)
+			return u.s.room.noRoom(chunk.ErrFull, err)
 		}
 		if _, err := u.put(ctx, b); err != nil {
 			return err
@@ -167,9 +166,9 @@ func (u *upload) withRoom(ctx context.Context, n int64, store func() error, else
 		if err = store(); !errors.Is(err, chunk.ErrFull) || try == roomTries {
 			return err
 		}
-		went, why := u.n.makeRoom(ctx, u.author, u.needs(n))
+		went, why := u.s.room.make(ctx, u.author, u.needs(n))
 		if u.went = u.went || went; why != nil {
-			u.noRoom = u.n.noRoom(err, why)
+			u.noRoom = u.s.room.noRoom(err, why)
 		} else if try > 0 {
 			pause(ctx, retryMin)
 		}

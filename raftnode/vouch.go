@@ -13,7 +13,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
@@ -84,16 +83,16 @@ func (a *answers) hear(box ident.BoxID, r vouchReply) {
 }
 
 // findPlace asks the other boxes what a replica of this box may begin anew with.
-func (n *Node) findPlace(ctx context.Context, rep *replica) (recovery.Place, error) {
+func (h *healer) findPlace(ctx context.Context, rep *replica) (recovery.Place, error) {
 	if rep.VotesAlone() {
-		if err := n.useReadable(rep); err != nil {
+		if err := h.useReadable(rep); err != nil {
 			return recovery.Place{}, err
 		}
 	}
 	var all answers
 	// mutant: go on without asking after a lost log
-	for _, box := range n.peers.Nearest(n.everybody()) {
-		r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Era: rep.Members().Era})
+	for _, box := range h.peers.Nearest(h.circle.everybody()) {
+		r, err := h.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Era: rep.Members().Era})
 		switch {
 		case err != nil:
 			all.missing = err
@@ -102,7 +101,7 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (recovery.Place, err
 		case r.Stand == standOthers:
 			return recovery.Place{}, errNotNeeded
 		case r.Stand == standPair:
-			return n.takePlace(ctx, rep, box, 0)
+			return h.takePlace(ctx, rep, box, 0)
 		default:
 			all.hear(box, r)
 		}
@@ -110,48 +109,34 @@ func (n *Node) findPlace(ctx context.Context, rep *replica) (recovery.Place, err
 	if all.missing != nil {
 		return recovery.Place{}, fmt.Errorf("%w: %w", ErrApart, all.missing)
 	}
-	return n.placeByAll(ctx, rep, all)
+	return h.placeByAll(ctx, rep, all)
 }
 
 // placeByAll judges when all have answered, and none could tell alone.
-func (n *Node) placeByAll(ctx context.Context, rep *replica, all answers) (recovery.Place, error) {
+func (h *healer) placeByAll(ctx context.Context, rep *replica, all answers) (recovery.Place, error) {
 	mine := rep.StateEnd()
 	ahead := all.most.End.Compare(mine)
 	switch {
 	case all.at != "" && all.most.Stand > standLost && ahead >= 0:
-		return n.takePlace(ctx, rep, all.at, all.term)
-	case all.at != "" && (ahead > 0 || ahead == 0 && all.at < n.cfg.Box):
+		return h.takePlace(ctx, rep, all.at, all.term)
+	case all.at != "" && (ahead > 0 || ahead == 0 && all.at < h.cfg.Box):
 		return recovery.Place{}, fmt.Errorf("%s lost its log, too, and goes on first", all.at.Short())
 	case mine.Index == 0:
 		return recovery.Place{}, errors.New("nobody has a state of it")
 	}
-	return recovery.Place{ID: rep.ID, Term: later(max(all.term, mine.Term)), Alone: true}, n.useReadable(rep)
+	return recovery.Place{ID: rep.ID, Term: later(max(all.term, mine.Term)), Alone: true}, h.useReadable(rep)
 }
 
-// everybody returns the other boxes of the circle, by all that this box knows.
-func (n *Node) everybody() []ident.BoxID {
-	boxes := n.peers.Others()
-	_ = n.Directory(func(v directory.View) error { // without a circle there are none
-		for _, b := range v.Roster().Members() {
-			if b.ID != n.cfg.Box && !slices.Contains(boxes, b.ID) {
-				boxes = append(boxes, b.ID)
-			}
-		}
-		return nil
-	})
-	return boxes
-}
-
-func (n *Node) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vouchReply, err error) {
+func (h *healer) askVouch(ctx context.Context, box ident.BoxID, q vouchCall) (r vouchReply, err error) {
 	ctx, end := context.WithTimeout(ctx, peer.CallFor)
 	defer end()
-	err = n.line.Call(ctx, box, serviceVouch, q, &r)
+	err = h.line.Call(ctx, box, serviceVouch, q, &r)
 	return r, err
 }
 
 // takePlace has a box vouch for the replica, and fetches the state to go on with.
-func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.Place, error) {
-	r, err := n.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Most: true, Term: term, Era: rep.Members().Era})
+func (h *healer) takePlace(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.Place, error) {
+	r, err := h.askVouch(ctx, box, vouchCall{Shard: rep.Shard, Replica: rep.ID, Most: true, Term: term, Era: rep.Members().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for it now", box.Short())
 	}
@@ -163,11 +148,11 @@ func (n *Node) takePlace(ctx context.Context, rep *replica, box ident.BoxID, ter
 		return p, nil
 	}
 	p.State = rep.Path + statedir.DotRebuilt
-	return p, n.exchange.FetchFile(ctx, box, r.Ref.Name, p.State, r.Ref.Size, r.Ref.Hash)
+	return p, h.exchange.FetchFile(ctx, box, r.Ref.Name, p.State, r.Ref.Size, r.Ref.Hash)
 }
 
-func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) (vouchReply, error) {
-	rep := n.replica(q.Shard)
+func (h *healer) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) (vouchReply, error) {
+	rep := h.replicas.get(q.Shard)
 	switch {
 	case rep == nil:
 		return vouchReply{}, nil
@@ -178,7 +163,7 @@ func (n *Node) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) (v
 	}
 	r, err := ask(ctx, rep.work, func() (vouchReply, error) { return rep.judge(from, q), nil })
 	if q.Most && r.Stand >= standPair {
-		r = n.vouch(ctx, rep, from, q, r)
+		r = h.vouch(ctx, rep, from, q, r)
 	}
 	return r, err
 }
@@ -226,8 +211,8 @@ func (r *replica) memberships() ([]member.Set, error) {
 }
 
 // vouch moves the group here to a later term, and offers the state with all that its log has.
-func (n *Node) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchCall, r vouchReply) vouchReply {
-	r.Term, _ = ask(ctx, n.mail, func() (uint64, error) { return n.leapTerm(rep, q), nil })
+func (h *healer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchCall, r vouchReply) vouchReply {
+	r.Term, _ = ask(ctx, h.mail, func() (uint64, error) { return h.loop.leapTerm(rep, q), nil })
 	if r.Term == 0 {
 		return vouchReply{Stand: standCannot}
 	}
@@ -235,14 +220,14 @@ func (n *Node) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouc
 	if r.Vouched = err == nil; r.Vouched {
 		r.End, r.Ref = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 	}
-	n.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.End.Index, "err", err)
+	h.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.End.Index, "err", err)
 	return r
 }
 
 // leapTerm moves the group to a term that the lost replica never heard of, zero when it is gone; on the loop. Any word
 // of a later term ends what was said in earlier ones, and this one asks for nothing else.
-func (n *Node) leapTerm(rep *replica, q vouchCall) uint64 {
-	g := n.groupOf(rep)
+func (l *loop) leapTerm(rep *replica, q vouchCall) uint64 {
+	g := l.groupOf(rep)
 	if g == nil || rep.failure() != nil {
 		return 0
 	}
@@ -286,6 +271,6 @@ func (r *replica) copyEnd() (*ownSnapshot, error) {
 	if old != nil && old.path != s.path {
 		r.withdraw(old)
 	}
-	r.n.exchange.Offer(s.ref.Name, s.path)
+	r.exchange.Offer(s.ref.Name, s.path)
 	return s, nil
 }

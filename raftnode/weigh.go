@@ -57,7 +57,7 @@ func (r *replica) weigh(ctx context.Context, nodes []catalog.NodeID) (list []wei
 	if err := r.neededByCatalog(ctx, scale.Needed); err != nil {
 		return nil, err
 	}
-	_, frees := scale.Choose(0, r.n.cfg.Chunks.SizeOf)
+	_, frees := scale.Choose(0, r.cfg.Chunks.SizeOf)
 	return append(list, weight{Frees: frees}), nil
 }
 
@@ -67,8 +67,8 @@ func (s *Space) weighElsewhere(ctx context.Context, nodes []catalog.NodeID) (all
 	for part := range slices.Chunk(nodes, maxWeighed) {
 		var list []weight
 		err = ErrNoSpace
-		for _, box := range s.n.peers.Nearest(s.n.holders(s.id)) {
-			if list, err = askList[weight](ctx, s.n, box, serviceWeigh, weighCall{s.id, part}); err == nil {
+		for _, box := range s.peers.Nearest(s.circle.holders(s.id)) {
+			if list, err = askList[weight](ctx, s.circle, box, serviceWeigh, weighCall{s.id, part}); err == nil {
 				break
 			}
 		}
@@ -80,9 +80,9 @@ func (s *Space) weighElsewhere(ctx context.Context, nodes []catalog.NodeID) (all
 	return all, nil
 }
 
-func (n *Node) serveWeigh(ctx context.Context, _ ident.BoxID, call weighCall) ([]weight, error) {
-	rep := n.replica(call.Shard)
-	if rep == nil || call.Shard == ident.CircleShard || n.Space(call.Shard).here() != rep {
+func (ss *spaces) serveWeigh(ctx context.Context, _ ident.BoxID, call weighCall) ([]weight, error) {
+	rep := ss.replicas.get(call.Shard)
+	if rep == nil || call.Shard == ident.CircleShard || ss.Space(call.Shard).here() != rep {
 		return nil, errNoReplica
 	}
 	return rep.weigh(ctx, call.Nodes)

@@ -8,16 +8,16 @@ type wholeness struct{ to, applied uint64 }
 
 func (w wholeness) whole() bool { return w.to > 0 && w.to == w.applied }
 
-// owesChunks reports whether a box is not known to have every chunk of a shard.
+// missesChunks reports whether a box is not known to have every chunk of a shard.
 // What a box does not say, it owes.
-func (n *Node) owesChunks(box ident.BoxID, shard ident.ShardID) bool {
-	g := n.groups[shard]
+func (l *loop) missesChunks(box ident.BoxID, shard ident.ShardID) bool {
+	g := l.groups[shard]
 	switch {
 	case shard == ident.CircleShard: // it has none
 		return false
 	case g == nil:
 		return true
-	case box == n.cfg.Box:
+	case box == l.cfg.Box:
 		return g.rep.debt.owes()
 	}
 	return !g.whole[g.mem.ReplicaOf(box)].whole()
@@ -29,17 +29,17 @@ func (g *group) askWhole() {
 	for id, box := range g.mem.Boxes {
 		w, sending := g.whole[id], !g.sending[id].IsZero()
 		known := g.shard == ident.CircleShard || w.whole() && w.applied+matchSlack >= g.rep.Applied() && g.brake.target == nil
-		if id == g.id || !g.n.beats.alive(box) || known && !sending && !g.toCompare(id) {
+		if id == g.id || !g.loop.beats.alive(box) || known && !sending && !g.toCompare(id) {
 			continue
 		}
 		q := askWhole{Shard: g.shard, To: id, Sum: g.toCompare(id), Verdict: g.verdict(id)}
-		g.n.post(box, func(f *frame) { f.Ask = append(f.Ask, q) }, 32)
+		g.loop.post(box, func(f *frame) { f.Ask = append(f.Ask, q) }, 32)
 	}
 }
 
-// tellWhole says to a shard's leader whether the replica here has every chunk.
-func (n *Node) tellWhole(rep *replica) {
-	g := n.groupOf(rep)
+// tellComplete says to a shard's leader whether the replica here has every chunk.
+func (l *loop) tellComplete(rep *replica) {
+	g := l.groupOf(rep)
 	if g == nil || g.leads() || g.leaderBox() == "" {
 		return
 	}
@@ -54,7 +54,7 @@ func (g *group) answerWhole(to ident.BoxID, withSum bool) {
 	if withSum {
 		t.Sum = g.sumAt(t.Applied)
 	}
-	g.n.post(to, func(f *frame) { f.Tell = append(f.Tell, t) }, 32)
+	g.loop.post(to, func(f *frame) { f.Tell = append(f.Tell, t) }, 32)
 }
 
 // hearWhole notes it. Of a snapshot it says whether that has arrived, or was never
@@ -68,14 +68,14 @@ func (g *group) hearWhole(t tellWhole) {
 	if !sending || !ok || t.Busy {
 		return
 	}
-	if t.Applied >= pr.PendingSnapshot || g.n.now().Sub(since) > snapshotUnheard {
+	if t.Applied >= pr.PendingSnapshot || g.now().Sub(since) > snapshotUnheard {
 		g.hearLost(lostPart{g.shard, t.From})
 	}
 }
 
-// forgetWhole is told of a box that began anew: it must say again what it has.
-func (n *Node) forgetWhole(box ident.BoxID) {
-	for _, g := range n.groups {
+// forgetComplete is told of a box that began anew: it must say again what it has.
+func (l *loop) forgetComplete(box ident.BoxID) {
+	for _, g := range l.groups {
 		delete(g.whole, g.mem.ReplicaOf(box))
 		delete(g.like, g.mem.ReplicaOf(box))
 	}

@@ -10,15 +10,10 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/member"
 	"redhen/raftnode/outbox"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/transport"
 )
 
 // ErrNeedsHouse says that a write insisted on more houses than could be reached.
@@ -37,18 +32,18 @@ var ErrEnded = outbox.ErrClosed
 // of op that the circle does not read yet. Bytes that went past a full disk are not kept
 // here: their write is committed, or ErrLate.
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (out catalog.Outcome, kept int, err error) {
-	if s.n.cfg.Log.Full() {
+	if s.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
 	}
-	if insist > 1 && (s.apart() || s.membership().KeptIn(s.n.peers.HouseOf) < insist) {
+	if insist > 1 && (s.apart() || s.membership().KeptIn(s.peers.HouseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
-	passed := insist < 2 && s.n.care.uploads.passed(op.Content)
+	passed := insist < 2 && s.uploads.passed(op.Content)
 	p, err := s.accept(author, op, insist > 1 || passed)
 	if err != nil {
 		return out, 0, err
 	}
-	s.n.care.uploads.named(op.Content)
+	s.uploads.named(op.Content)
 	s.dispatch(p)
 	// mutant: acknowledge before the second house
 	return s.answer(ctx, p, insist, passed)
@@ -75,7 +70,7 @@ func (s *Space) answer(ctx context.Context, p *outbox.Write, insist int, passed 
 			waiting = passed || !s.apart()
 		case <-ctx.Done():
 			waiting = false
-		case <-s.n.life.Done():
+		case <-s.lifetime.Done():
 			waiting = false
 		}
 	}
@@ -128,14 +123,14 @@ func (s *Space) accept(author ident.AccountID, op catalog.Op, insists bool) (*ou
 	if rep := s.serving(); rep != nil {
 		now, op.Saw = rep.clock().Time, s.saw(rep, op)
 	}
-	w := catalog.Write{Author: author, Where: s.n.houseName(), Op: op, Accepted: now}
+	w := catalog.Write{Author: author, Where: s.circle.houseName(), Op: op, Accepted: now}
 	return s.out.Accept(w, level, s.eraNow(), insists)
 }
 
 // dispatch has writes of the outbox sent, each by itself.
 func (s *Space) dispatch(ps ...*outbox.Write) {
 	for _, p := range ps {
-		s.n.spawn(func(life context.Context) { s.send(life, p) })
+		s.spawn(func(life context.Context) { s.send(life, p) })
 	}
 }
 
@@ -157,7 +152,7 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 		w.After = after
 		res, err := s.offer(life, w)
 		<-s.slots
-		if err == nil && !res.Again() && (s.takes(p, res.Write) && s.makesGood(life, p, &res) || s.n.removed(s.id)) {
+		if err == nil && !res.Again() && (s.takes(p, res.Write) && s.makesGood(life, p, &res) || s.circle.removed(s.id)) {
 			s.settled(life, p, res)
 			s.tellFate(p, res.Write)
 			return
@@ -166,9 +161,9 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 		case errors.Is(err, exchange.ErrFull):
 			s.roomElsewhere(life, w)
 		case err != nil && life.Err() == nil:
-			s.n.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
+			s.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.Write.Status == catalog.Unresolved && time.Since(began) > orphanAfter:
-			s.n.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
+			s.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
 		pause(life, wait)
@@ -182,7 +177,7 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 // all is garbage since: it is offered without its chunks, so that the state, which
 // remembers it, can say so. To a state that does not, it is nothing without them.
 func (s *Space) offer(ctx context.Context, w catalog.Write) (entry.Result, error) {
-	if s.n.removed(s.id) {
+	if s.circle.removed(s.id) {
 		return entry.Result{Write: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.spread(ctx, w.Op.Content)
@@ -198,7 +193,7 @@ func (s *Space) offer(ctx context.Context, w catalog.Write) (entry.Result, error
 	}
 	ctx, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	return s.n.settle(ctx, s.id, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
+	return s.settler.settle(ctx, s.id, entry.WriteKey(w.ID), entry.Entry{Kind: entry.Write, Body: body, Holders: holders})
 }
 
 // settled forgets a write whose outcome raft decided. The log here, or a majority
@@ -212,7 +207,7 @@ func (s *Space) settled(life context.Context, p *outbox.Write, res entry.Result)
 	era := s.eraNow()
 	if lags {
 		if err := p.Keep(); err != nil {
-			s.n.log.Warn("journal", "shard", s.id, "err", err)
+			s.log.Warn("journal", "shard", s.id, "err", err)
 		}
 	}
 	if rep == nil { // first: a reader that misses the write in the outbox finds it here
@@ -251,7 +246,7 @@ func (s *Space) lacks(id catalog.WriteID) (lacks bool) {
 // the Node ends first.
 func (s *Space) caughtUp(life context.Context, index uint64) bool {
 	for life.Err() == nil {
-		rep := s.n.replica(s.id)
+		rep := s.replicas.get(s.id)
 		if rep == nil {
 			s.mu.Lock()
 			s.seen = max(s.seen, index)
@@ -263,7 +258,7 @@ func (s *Space) caughtUp(life context.Context, index uint64) bool {
 		if end(); err == nil || errors.Is(try.Err(), context.DeadlineExceeded) && s.here() == rep { // the index may be a branch's
 			return true
 		}
-		if s.n.replica(s.id) != rep {
+		if s.replicas.get(s.id) != rep {
 			continue
 		}
 		pause(life, retryMax) // it stopped, and is healed
@@ -271,110 +266,16 @@ func (s *Space) caughtUp(life context.Context, index uint64) bool {
 	return false
 }
 
-// spread makes a majority of the voters hold all chunks of a content, and returns
-// the replicas that do. A content without chunks needs none. A large one goes to no
-// more voters than are needed, the nearest: the line out of a house is thin, and the
-// others fetch from several houses once it is committed.
-func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.ReplicaID, error) {
-	if c == nil || len(c.Chunks) == 0 {
-		return nil, nil
-	}
-	var hs []chunk.Hash
-	for h, err := range manifest.Walk(ctx, *c, s.get) { // a copy may be of what this box does not hold
-		if err != nil {
-			return nil, err
-		}
-		hs = append(hs, h)
-	}
-	m := s.membership()
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	if s.n.ownSpace(s.id) {
-		ctx = transport.Own(ctx)
-	}
-	type pushed struct {
-		box ident.BoxID
-		err error
-	}
-	last := ErrApart
-	var holders []ident.ReplicaID
-	// mutant: the name before the bytes
-	if s.n.hasAll(hs) { // of a copy, this box may owe them
-		holders = m.ReplicasOf(s.n.cfg.Box)
-	} else {
-		last = fmt.Errorf("%w: %w", ErrApart, chunk.ErrMissing)
-	}
-	to := s.pushOrder(m)
-	var sending []ident.ReplicaID
-	results := make(chan pushed, len(to))
-	for !m.Majority(holders) {
-		for len(to) > 0 && (c.Size <= pushToAll || !m.Majority(slices.Concat(holders, sending))) {
-			box := to[0]
-			to, sending = to[1:], append(sending, m.ReplicasOf(box)...)
-			s.n.spawn(func(context.Context) { results <- pushed{box, s.n.exchange.PushFrom(ctx, box, hs, s.get)} })
-		}
-		if len(sending) == 0 {
-			if len(holders) > 0 && !s.n.lacksRoomFor(*c) { // at the next try this box may be the one that is missing
-				_ = s.n.bring(ctx, s.n.sources(s.id, m.BoxesOf(holders)), hs)
-			}
-			return nil, last
-		}
-		p := <-results
-		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.Boxes[id] == p.box })
-		if p.err == nil {
-			holders = append(holders, m.ReplicasOf(p.box)...)
-		} else if !errors.Is(last, exchange.ErrFull) { // that can be helped
-			last = fmt.Errorf("%w: %w", ErrApart, p.err)
-		}
-	}
-	slices.Sort(holders)
-	return holders, nil
-}
-
-// ownSpace reports whether a space is that of the keeper of this box: it goes first.
-func (n *Node) ownSpace(id ident.ShardID) (own bool) {
-	_ = n.Directory(func(v directory.View) error { // without a directory nothing is known
-		box, _ := v.Roster().Box(n.cfg.Box)
-		space, ok := v.Space(id)
-		own = ok && box.Keeper != "" && space.Owner == box.Keeper
-		return nil
-	})
-	return own
-}
-
-// pushOrder returns the other boxes with a vote, the nearest first.
-func (s *Space) pushOrder(m member.Set) []ident.BoxID {
-	var boxes []ident.BoxID
-	for id, box := range m.Boxes {
-		if box != s.n.cfg.Box && m.Votes(id) {
-			boxes = append(boxes, box)
-		}
-	}
-	slices.Sort(boxes)
-	return s.n.peers.Nearest(slices.Compact(boxes))
-}
-
-// membership is what this box knows of the space's replicas: from its own
-// replica, else from the placement.
-func (s *Space) membership() member.Set {
-	if rep := s.here(); rep != nil {
-		return *rep.Members()
-	}
-	m := member.None()
-	p, _ := s.n.placement(s.id)
-	for _, r := range p.Replicas {
-		m.Boxes[r.ID] = r.Box
-		if r.Role == placement.Voter {
-			m.Conf.Voters = append(m.Conf.Voters, uint64(r.ID))
-		}
-	}
-	return m
-}
-
 // eraNow returns the era in which the state here is, without one that of which the circle knows.
 func (s *Space) eraNow() uint64 {
-	if rep := s.n.replica(s.id); rep != nil && rep.Applied() > 0 {
+	if rep := s.replicas.get(s.id); rep != nil && rep.Applied() > 0 {
 		return rep.Members().Era
 	}
-	return s.n.placedEra(s.id)
+	return s.circle.placedEra(s.id)
+}
+
+// offerFound offers writes that nobody here has seen or waits for, as far as their bytes are here.
+func (s *Space) offerFound(ws []catalog.Write) {
+	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.contents.hasBytes(w.Op.Content) })
+	s.dispatch(s.out.Adopt(ws, false)...)
 }

@@ -1,0 +1,251 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/board/clock"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/kv"
+	"redhen/raftnode/member"
+	"redhen/raftnode/placement"
+	"redhen/raftnode/recovery"
+	"redhen/raftnode/scrub"
+	"redhen/raftnode/tally"
+)
+
+// The circle.
+
+// Found begins a circle of this one box with the founding command, whose ID, By
+// and Time are set here. It fails when the box is in a circle already.
+func (n *Node) Found(ctx context.Context, found directory.Found) error {
+	first := member.Only(recovery.Founder, n.cfg.Box, 0)
+	if err := n.lifecycle.begin(ctx, ident.CircleShard, recovery.Founder, &first); err != nil && !n.isFounding() {
+		return err
+	}
+	out, err := n.settler.Command(ctx, directory.Command{Found: &found})
+	if err == nil && out.Code != directory.Done {
+		err = fmt.Errorf("found circle: %s", out.Code)
+	}
+	return err
+}
+
+// isFounding reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
+func (n *Node) isFounding() (is bool) {
+	rep := n.replicas.get(ident.CircleShard)
+	if n.cfg.Remains == recovery.OfCircle || rep == nil || rep.ID != recovery.Founder || !rep.VotesAlone() {
+		return false
+	}
+	err := n.circle.Directory(func(v directory.View) error {
+		is = v.Roster() == nil
+		return nil
+	})
+	return is && err == nil
+}
+
+// Join makes this box a replica of the circle shard under the ID that its
+// admission gave it. The state comes from the others.
+func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	n.peers.Add(boxes)
+	n.mail.put(func() { n.lifecycle.dropUnborn(ident.CircleShard, id) })
+	return n.lifecycle.begin(ctx, ident.CircleShard, id, nil)
+}
+
+// Directory calls fn with what this box knows of the circle. It returns
+// ErrNoCircle on a box that has not joined.
+func (n *Node) Directory(fn func(directory.View) error) error {
+	return n.circle.Directory(fn)
+}
+
+// Recall waits until this box knows again of the circle all that its log has when it is
+// called. After a power cut the state is seconds behind the log, and comes back once the
+// log is known to be committed; until then an account may be unknown that was made before.
+// It returns ctx's error, as for a box whose friends alone know what is committed; a box in
+// no circle recalls nothing.
+func (n *Node) Recall(ctx context.Context) error {
+	return n.circle.Recall(ctx)
+}
+
+// News returns a channel that is closed when the circle shard changes next.
+func (n *Node) News() <-chan struct{} {
+	return n.circle.News()
+}
+
+// Level returns the level of formats that the circle has agreed to, as far as this box knows.
+func (n *Node) Level() uint64 {
+	return n.circle.Level()
+}
+
+// Command has the circle decide something. Its ID, By and Time are set here when
+// they are zero. The outcome is in this box's own state when it returns. ErrOldBox:
+// the command needs a higher level than the circle has, and was not proposed.
+// Where ctx has no deadline, ErrApart or ErrLate comes after half a minute.
+func (n *Node) Command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
+	return n.settler.Command(ctx, c)
+}
+
+// First returns the replicas that a new space should begin with.
+func (n *Node) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
+	return n.planner.First(space, owner, copies)
+}
+
+// Date returns the time for what one box dates and another judges, such as a session: that of
+// this box, unless its friends know better (see clock.Agreed). It jumps, and measures nothing.
+func (n *Node) Date() time.Time { return clock.Agreed(n.now().Round(0), n.peers.Clocks()) }
+
+// Files.
+
+// Space returns the space of an ID, also while this box knows nothing of it yet.
+func (n *Node) Space(id ident.ShardID) *Space {
+	return n.spaces.Space(id)
+}
+
+// Sizes returns the bytes of each space that a box holds, this box too, as it told last: files,
+// older versions and what was removed, rounded up by at most 1 MiB or a sixteenth. A box
+// that was not heard since the start is missing, and all are below level 2.
+func (n *Node) Sizes() map[ident.BoxID]map[ident.ShardID]int64 {
+	return n.tallies.Sizes(n.cfg.Box, n.peers.Others())
+}
+
+// Free returns for how many more bytes this box has room, and each other one that says so in time.
+func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
+	free := n.room.askFree(ctx, n.peers.Others(), 0)
+	free[n.cfg.Box] = n.cfg.Chunks.Free()
+	return free
+}
+
+// How things stand.
+
+// Status returns what this box knows of itself.
+func (n *Node) Status(ctx context.Context) (Status, error) {
+	return n.reporter.Status(ctx)
+}
+
+// CircleStatus asks every box that is in reach for its status; the first is this
+// box's own. Boxes that do not answer in time are missing.
+func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
+	return n.reporter.CircleStatus(ctx)
+}
+
+// Apart reports whether no majority of the circle's houses has been in reach for
+// apartAfter, as far as this box can know, or the circle counts its replica no more: whoever was
+// let in again hears the others, but not of its new place. So is one whose log is lost.
+func (n *Node) Apart() bool {
+	return n.circle.Apart()
+}
+
+// TogetherWithout reports whether a majority of the circle's houses has been heard by
+// this box lately, itself among them, one box left out: that one asks, and may have
+// gone on by itself. Unlike Apart it counts nobody who may yet be heard.
+func (n *Node) TogetherWithout(box ident.BoxID) bool {
+	rep := n.replicas.get(ident.CircleShard)
+	return rep != nil && rep.failure() == nil && rep.Members().Majority(rep.heardWithout(box))
+}
+
+// Forgot returns what the disk of this box has forgotten, by shard, as far as the other boxes
+// have told since the start. A replica stays in the list when it has caught up, and leaves it
+// when it gets another number, to which nothing was promised.
+func (n *Node) Forgot() (list []tally.Forgotten) {
+	for shard, rep := range n.replicas.all() {
+		if f, ok := n.tallies.Forgotten(shard, rep.ID); ok {
+			list = append(list, f)
+		}
+	}
+	slices.SortFunc(list, func(a, b tally.Forgotten) int { return cmp.Compare(a.Shard, b.Shard) })
+	return list
+}
+
+// Broken returns the paths of the files whose newest version is known to lack bytes, by space. Where the
+// circle has another box, those stay that it told of before that one came. The caller must not change them.
+func (n *Node) Broken() map[ident.ShardID][]string {
+	alone, all := n.peers.None(), map[ident.ShardID][]string{}
+	for shard, rep := range n.replicas.all() {
+		if shard == ident.CircleShard || rep.failure() != nil {
+			continue
+		}
+		if paths := rep.debt.brokenFiles(alone); alone || len(paths) > 0 {
+			all[shard] = paths
+		}
+	}
+	return all
+}
+
+// Damaged returns the damaged journals that are kept aside here. While there is one, no garbage is removed.
+func (n *Node) Damaged() []DamagedJournal {
+	return n.health.Damaged()
+}
+
+// StateHash returns the hash of a shard's state here, and the index of the last
+// entry in it: replicas that have applied the same entries have the same hash.
+func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err error) {
+	rep := n.replicas.get(shard)
+	if rep == nil {
+		return 0, hash, ErrNoSpace
+	}
+	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
+		index, hash = applied, kv.Hash(r)
+		return nil
+	})
+	return index, hash, err
+}
+
+// After a loss.
+
+// TakeOver has the circle go on from this box without boxes that are lost, so many
+// that nothing can be decided with them. sign is given the directory as it will be
+// just before, and returns the roster's takeover. When it returns, this box decides
+// alone, until others are let in; the spaces go on by themselves.
+func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error {
+	return n.eras.TakeOver(ctx, lost, sign)
+}
+
+// Rejoin has this box take part in the circle's shard under a number that those gave
+// it who went on without it, with their records. Its own may have what nobody else heard of: they are put aside as a
+// branch (branch.go), and stay until all of that is home. Its spaces follow by themselves: what only this box has of
+// them goes into the journals, and from there to the others. ErrDecides: nothing was changed, nor by any other error.
+func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	return n.eras.Rejoin(ctx, id, boxes)
+}
+
+// MergeInto has this box leave its branch of the circle for the one of others, who have
+// admitted it under a number in the circle's shard. When it returns, Run ends with
+// ErrAnew, and the next start goes on from there. Before that, nothing is changed.
+func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	return n.eras.MergeInto(ctx, id, boxes)
+}
+
+// Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them.
+func (n *Node) Meet(ahead *roster.State) {
+	n.peers.Meet(ahead)
+	n.on.circleNews()
+}
+
+// GiveUpDamaged removes the damaged journals that are kept aside. What could be read of them is in whole
+// journals before, or settled; the rest is lost with them.
+func (n *Node) GiveUpDamaged() error {
+	for _, d := range n.health.Damaged() {
+		if err := n.recovery.KeepOwn(d.Space); err != nil {
+			return fmt.Errorf("give up damaged journal: %w", err)
+		}
+		if err := n.spaces.removeDamaged(d); err != nil {
+			return fmt.Errorf("give up damaged journal: %w", err)
+		}
+	}
+	return nil
+}
+
+// Upkeep.
+
+// Scrub reads everything again at once, from the beginning, and returns what came
+// of it; tell, unless nil, hears every second where it is. When ctx ends, it goes on slowly.
+func (n *Node) Scrub(ctx context.Context, tell func(scrub.Status)) (scrub.Round, error) {
+	return n.upkeep.scrub.AtOnce(ctx, tell)
+}
+
+// Sweep looks for garbage at once, and returns why it could not.
+func (n *Node) Sweep(ctx context.Context) error { return n.upkeep.garbage.Sweep(ctx) }

@@ -1,0 +1,125 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/placement"
+)
+
+// planner decides where replicas should be, while this box leads the circle's shard. The rules are package placement's.
+type planner struct {
+	*base
+	settler *settler
+}
+
+// run plans every few seconds while this box leads the circle shard, and
+// at its news; not at the news that its own plan was refused.
+func (pl *planner) run(ctx context.Context) {
+	tick := time.NewTicker(planEvery)
+	defer tick.Stop()
+	refused := false
+	for {
+		news := pl.circle.News()
+		if refused {
+			news = nil
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		case <-news:
+		}
+		refused = false
+		if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.leads() {
+			continue
+		}
+		try, end := context.WithTimeout(ctx, attemptFor)
+		if err := pl.plan(try); err != nil && ctx.Err() == nil {
+			refused = true
+			pl.log.Debug("plan", "err", err)
+		}
+		end()
+	}
+}
+
+// plan has the leader of the circle shard decide where replicas should be.
+func (pl *planner) plan(ctx context.Context) error {
+	var changes []placement.Change
+	versions := map[ident.ShardID]uint64{}
+	err := pl.circle.Directory(func(v directory.View) error {
+		boxes, spaces := planInput(v, versions)
+		changes = placement.Plan(boxes, spaces)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var refused error
+	for _, c := range changes {
+		out, err := pl.settler.Command(ctx, directory.Command{SetPlacement: &directory.SetPlacement{
+			Shard: c.Shard, If: versions[c.Shard], Replicas: c.Replicas, Next: c.Next,
+		}})
+		if err != nil {
+			return err
+		}
+		pl.log.Info("placement", "shard", c.Shard, "why", c.Why, "outcome", string(out.Code))
+		if out.Code != directory.Done {
+			refused = fmt.Errorf("placement of shard %s: %s", c.Shard, out.Code)
+		}
+	}
+	return refused
+}
+
+// First is Node.First.
+func (pl *planner) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
+	var first []placement.Replica
+	err := pl.circle.Directory(func(v directory.View) error {
+		boxes, _ := planInput(v, map[ident.ShardID]uint64{})
+		pl.leaveOutSilent(boxes)
+		fresh := placement.Space{ID: space, Owner: owner, Copies: copies, Next: 1}
+		for _, c := range placement.Plan(boxes, []placement.Space{fresh}) {
+			first = c.Replicas
+		}
+		return nil
+	})
+	if err == nil && len(first) == 0 {
+		err = errors.New("no box may hold the new space")
+	}
+	return first, err
+}
+
+// leaveOutSilent keeps a new space from beginning at a box that is away, while
+// another one is there. The plan brings it there later.
+func (pl *planner) leaveOutSilent(boxes []placement.Box) {
+	for i := range boxes {
+		if !pl.peers.There(boxes[i].ID) {
+			boxes[i].Active = false
+		}
+	}
+}
+
+func planInput(v directory.View, versions map[ident.ShardID]uint64) ([]placement.Box, []placement.Space) {
+	var boxes []placement.Box
+	r := v.Roster()
+	for _, b := range r.Boxes() {
+		s := v.BoxSettings(b.ID)
+		boxes = append(boxes, placement.Box{
+			ID: b.ID, House: b.House, Keeper: b.Keeper, Active: r.Active(b.ID), Given: s.Given, Refuses: s.Refuses,
+			Replacement: b.Replacement, Leaving: s.Leaving,
+		})
+	}
+	var spaces []placement.Space
+	for shard, p := range v.Placements() {
+		s, _ := v.Space(shard)
+		versions[shard] = p.Version
+		spaces = append(spaces, placement.Space{
+			ID: shard, Owner: s.Owner, Copies: s.Copies, Replicas: p.Replicas, Next: p.Next,
+		})
+	}
+	return boxes, spaces
+}
