@@ -168,7 +168,7 @@ func (n *Node) Broken() map[ident.ShardID][]string {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
 		}
-		if paths := rep.debt.brokenFiles(alone); alone || len(paths) > 0 {
+		if paths := rep.missing.brokenFiles(alone); alone || len(paths) > 0 {
 			all[shard] = paths
 		}
 	}
@@ -205,8 +205,8 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(direc
 }
 
 // Rejoin has this box take part in the circle's shard under a number that those gave
-// it who went on without it, with their records. Its own may have what nobody else heard of: they are put aside as a
-// branch (branch.go), and stay until all of that is home. Its spaces follow by themselves: what only this box has of
+// it who went on without it, with their records. Its own may have what nobody else heard of: they become a
+// branch (branches.go), and stay until all of that is home. Its spaces follow by themselves: what only this box has of
 // them goes into the journals, and from there to the others. ErrDecides: nothing was changed, nor by any other error.
 func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.Rejoin(ctx, id, boxes)

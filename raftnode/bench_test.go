@@ -79,7 +79,7 @@ func BenchmarkReadWhileWritesWait(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			s, rep := waitingSpace(b, n)
 			for b.Loop() {
-				r, err := s.answerHere(rep, readCallOf{Kind: readStat, Path: "folder 000003"})
+				r, err := s.answerHere(rep, readCall{Kind: readStat, Path: "folder 000003"})
 				if err != nil || len(r.Entries) != 1 {
 					b.Fatal(err)
 				}
@@ -95,7 +95,7 @@ func BenchmarkWriteAndReadWhileWritesWait(b *testing.B) {
 	i := 1000
 	for b.Loop() {
 		addWaiting(b, s, i)
-		if _, err := s.answerHere(rep, readCallOf{Kind: readStat, Path: fmt.Sprintf("folder %06d", i)}); err != nil {
+		if _, err := s.answerHere(rep, readCall{Kind: readStat, Path: fmt.Sprintf("folder %06d", i)}); err != nil {
 			b.Fatal(err)
 		}
 		i++
@@ -122,7 +122,7 @@ func BenchmarkReadWhileKeeping(b *testing.B) {
 	for b.Loop() {
 		time.Sleep(time.Millisecond) // a person clicks
 		began := time.Now()
-		if _, err := s.answerHere(rep, readCallOf{Kind: readStat, Path: "folder 000000"}); err != nil {
+		if _, err := s.answerHere(rep, readCall{Kind: readStat, Path: "folder 000000"}); err != nil {
 			b.Fatal(err)
 		}
 		worst = max(worst, time.Since(began))

@@ -24,8 +24,8 @@ func TestFramesComeBackAndAreBounded(t *testing.T) {
 		Beat:  &beat{Boot: 1, Digest: 2, Sent: 3},
 		Wake:  []wakeCall{{7}},
 		Lost:  []lostPart{{7, 2}},
-		Ask:   []askWhole{{7, 2, true, stateSum{9, 1}}},
-		Tell:  []tellWhole{{7, 2, 8, 9, true, stateSum{9, 2}}},
+		Ask:   []askComplete{{7, 2, true, stateSum{9, 1}}},
+		Tell:  []tellComplete{{7, 2, 8, 9, true, stateSum{9, 2}}},
 		Count: []askCounted{{7, 2, 9, true}},
 		Gone:  []tellGone{{7, 2}},
 	}

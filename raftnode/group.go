@@ -26,9 +26,9 @@ type group struct {
 	mem   member.Set // as raft has it: every conf change applied so far
 	hints map[ident.ReplicaID]ident.BoxID
 
-	lead     ident.ReplicaID
-	term     uint64
-	leadless time.Time // since when no leader is known; zero while one is
+	lead       ident.ReplicaID
+	term       uint64
+	leaderLost time.Time // since when no leader is known; zero while one is
 
 	standing standing
 	unled    bool // it lost its place while no other box led it: its state is compared before it goes
@@ -48,9 +48,9 @@ type group struct {
 	fetch   fetch         // while one is fetched
 	sending map[ident.ReplicaID]time.Time
 
-	whole    map[ident.ReplicaID]wholeness // at the leader
-	like     map[ident.ReplicaID]likeness  // at the leader
-	ballots  map[ident.BoxID]*pb.Message   // that wait for the counts of their boxes
+	complete map[ident.ReplicaID]completeness // at the leader
+	like     map[ident.ReplicaID]likeness     // at the leader
+	ballots  map[ident.BoxID]*pb.Message      // that wait for the counts of their boxes
 	writer   writerRun
 	reading  map[string]func(index uint64)
 	lastMove time.Time
@@ -67,15 +67,15 @@ type writerRun struct {
 func (l *loop) newGroup(rep *replica) (*group, error) {
 	g := &group{
 		base: l.base, loop: l, rep: rep, shard: rep.Shard, id: rep.ID,
-		hints:   map[ident.ReplicaID]ident.BoxID{},
-		sending: map[ident.ReplicaID]time.Time{},
-		whole:   map[ident.ReplicaID]wholeness{},
-		like:    map[ident.ReplicaID]likeness{},
-		ballots: map[ident.BoxID]*pb.Message{},
-		reading: map[string]func(uint64){},
+		hints:    map[ident.ReplicaID]ident.BoxID{},
+		sending:  map[ident.ReplicaID]time.Time{},
+		complete: map[ident.ReplicaID]completeness{},
+		like:     map[ident.ReplicaID]likeness{},
+		ballots:  map[ident.BoxID]*pb.Message{},
+		reading:  map[string]func(uint64){},
 	}
 	g.mem = *rep.Members()
-	g.leadless = l.now()
+	g.leaderLost = l.now()
 	applied, _ := rep.State.Applied()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
@@ -305,13 +305,13 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 	}
 	g.lead = id
 	g.writer = writerRun{}
-	clear(g.whole)
+	clear(g.complete)
 	clear(g.like)
 	g.mark, g.brake = g.tail, brake{}
 	if id == 0 {
-		g.leadless = g.now()
+		g.leaderLost = g.now()
 	} else {
-		g.leadless = time.Time{}
+		g.leaderLost = time.Time{}
 	}
 	g.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rn.BasicStatus().GetTerm())
 	g.rep.publish(g)
@@ -334,7 +334,7 @@ func (g *group) append(m *pb.Message) {
 }
 
 // installed goes on after a snapshot's state is in place: first the state file,
-// then the log record, then raft's answer (DESIGN §9).
+// then the log record, then raft's answer.
 func (g *group) installed(m *pb.Message, err error) {
 	if g.loop.groups[g.shard] != g {
 		return
@@ -436,10 +436,10 @@ func (g *group) applied(changes []*pb.ConfChangeV2, index uint64, answers []*pb.
 	g.deliver(answers)
 }
 
-// settled reports whether every live replica of the group has everything and they
+// idle reports whether every live replica of the group has everything and they
 // are a quorum, so that a leader may put it to sleep. A box that comes back wakes it
 // again. A leader without a quorum must stay awake: it has to find out and step down.
-func (g *group) settled() bool {
+func (g *group) idle() bool {
 	st := g.rn.Status()
 	last, err := g.rep.Log.LastIndex()
 	if err != nil || st.GetCommit() != last || st.Applied != last || g.intake == installing || len(g.sending) > 0 || len(g.reading) > 0 {
@@ -459,9 +459,9 @@ func (g *group) settled() bool {
 	return !g.mem.Joint() && g.mem.Majority(live)
 }
 
-// rest puts an idle group that this replica leads to sleep, and tells the others.
-func (g *group) rest() {
-	if g.asleep || !g.leads() || g.calm < restTicks || !g.settled() {
+// maySleep puts an idle group that this replica leads to sleep, and tells the others.
+func (g *group) maySleep() {
+	if g.asleep || !g.leads() || g.calm < restTicks || !g.idle() {
 		return
 	}
 	last, _ := g.rep.Log.LastIndex()

@@ -122,7 +122,7 @@ func (lc *lifecycle) takeUp(files *disk.Replica, found disk.Condition) *replica 
 // newReplica returns one that can be read.
 func (lc *lifecycle) newReplica(files *disk.Replica) *replica {
 	r := &replica{Replica: files, base: lc.base, loop: lc.loop, work: newMail(), change: make(chan struct{})}
-	r.debt = newDebt(r)
+	r.missing = newMissing(r)
 	r.reckon()
 	return r
 }
@@ -156,8 +156,8 @@ func (lc *lifecycle) start(rep *replica) error {
 	}
 	lc.spawn(rep.run)
 	if rep.Shard != ident.CircleShard {
-		lc.spawn(func(context.Context) { rep.debt.run(rep.life) })
-		rep.debt.kick()
+		lc.spawn(func(context.Context) { rep.missing.run(rep.life) })
+		rep.missing.kick()
 	}
 	g.touch()
 	return nil

@@ -73,7 +73,7 @@ func (l *loop) run(ctx context.Context) error {
 func (l *loop) tick() {
 	for _, g := range l.groups {
 		g.tick()
-		g.rest()
+		g.maySleep()
 	}
 }
 
@@ -154,12 +154,12 @@ func (l *loop) hear(from ident.BoxID, f frame) {
 	for _, q := range f.Ask {
 		if g := l.groups[q.Shard]; g != nil && g.id == q.To {
 			g.hearVerdict(from, q.Verdict)
-			g.answerWhole(from, q.Sum)
+			g.answerComplete(from, q.Sum)
 		}
 	}
 	for _, t := range f.Tell {
 		if g := l.groups[t.Shard]; g != nil && g.boxOf(t.From) == from {
-			g.hearWhole(t)
+			g.hearComplete(t)
 		}
 	}
 	l.hearCounts(from, f)

@@ -337,7 +337,7 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 			}
 		}()
 		go func() { // and what is owed
-			g.rep.debt.run(g.rep.life)
+			g.rep.missing.run(g.rep.life)
 			ended <- "debt"
 		}()
 		synctest.Wait()
@@ -385,7 +385,7 @@ func TestAStrangeNumberMakesNoSpace(t *testing.T) {
 				t.Fatal(err)
 			}
 			var r readReply
-			q := readCallOf{Shard: ident.ShardID(1000 + i), Kind: readStat}
+			q := readCall{Shard: ident.ShardID(1000 + i), Kind: readStat}
 			if err := errors.Join(wire.Write(s, q), s.CloseWrite(), wire.Read(s, 0, &r)); err != nil || r.Code != codeNotHere {
 				t.Fatalf("got %q, %v", r.Code, err)
 			}

@@ -98,7 +98,7 @@ func (n *Node) wire() {
 		waits:        n.healer.heal,
 		parted:       n.eras.part,
 		circleNews:   n.steward.circleNews,
-		applied:      n.settler.settled,
+		applied:      n.settler.applied,
 		switched:     n.diary.switched,
 		dropped:      func(id ident.ShardID, ws []catalog.Write) { n.Space(id).offerFound(ws) },
 		wantsRoom:    n.room.clearSoon,

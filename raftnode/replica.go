@@ -30,15 +30,15 @@ type replica struct {
 	seen      atomic.Pointer[groupView]
 	work      *mail // for the applier
 	unflushed bool  // the applier's: the last flush failed
-	debt      *debt
+	missing   *missing
 	reckoning reckoning
-	life      context.Context // ends when the replica is given up or begun anew, and with the Node
+	life      context.Context // ends with the replica, and with the Node
 	end       context.CancelFunc
 
-	// Set by openReplica.
+	// Set as it is opened.
 	standIn    *replica // answers people here while the state is damaged; nil: nothing does
 	unrestored error    // why what this box has of the state could not be used
-	pooled     bool     // it was tried with the files of the other holders (pool.go)
+	pooled     bool     // it was tried with the files of the other holders (healer_pool.go)
 
 	gathered []string // such files, for the replica that follows; set on the loop as this one ends
 
@@ -53,7 +53,7 @@ type replica struct {
 
 	readable bool // of whoever looks for that place: what can be read of the lost log was used
 
-	rest struct { // what undecided returned last
+	shownTail struct { // what undecided returned last
 		sync.Mutex
 		end     entry.Position
 		applied uint64
@@ -65,22 +65,22 @@ type replica struct {
 	failed   error         // why this replica stopped; nil while it works
 	change   chan struct{} // closed and renewed at every change
 	snapshot *ownSnapshot  // the last one made here, while it is fresh
-	ended    *ownSnapshot  // with all that the log had, for a replica that begins anew
+	endCopy  *ownSnapshot  // with all that the log had, for a replica whose log is lost
 	making   bool          // one is being made
 }
 
 // groupView is what a group last said of itself.
 type groupView struct {
-	lead     ident.ReplicaID
-	leadBox  ident.BoxID
-	leads    bool
-	asleep   bool
-	parted   bool
-	term     uint64
-	applied  uint64
-	progress map[ident.ReplicaID]uint64 // matched index, at the leader
-	last     uint64
-	leadless time.Time // since when no leader is known; zero while one is
+	lead       ident.ReplicaID
+	leadBox    ident.BoxID
+	leads      bool
+	asleep     bool
+	parted     bool
+	term       uint64
+	applied    uint64
+	progress   map[ident.ReplicaID]uint64 // matched index, at the leader
+	last       uint64
+	leaderLost time.Time // since when no leader is known; zero while one is
 }
 
 // reckon takes level and time from a state that is new here.
@@ -94,7 +94,7 @@ func (r *replica) reckon() {
 // wrote is told of each write that is applied, before any reader sees it.
 func (r *replica) wrote(v catalog.View, index uint64, op catalog.Op, res entry.Result, holders []ident.BoxID) {
 	if res.Decided() { // the bytes of a refused one are kept, too
-		r.debt.expect(index, op.Content, holders)
+		r.missing.expect(index, op.Content, holders)
 	}
 	if r.reckoning.learn(v, r.now()) {
 		r.on.switched(r.Shard, v)
@@ -167,7 +167,7 @@ func (r *replica) changes() <-chan struct{} {
 
 // publish stores what others may know of the group.
 func (r *replica) publish(g *group) {
-	v := &groupView{lead: g.lead, leadBox: g.leaderBox(), leads: g.leads(), asleep: g.asleep, term: g.term, leadless: g.leadless}
+	v := &groupView{lead: g.lead, leadBox: g.leaderBox(), leads: g.leads(), asleep: g.asleep, term: g.term, leaderLost: g.leaderLost}
 	v.parted = g.standing == parted
 	v.applied, _ = r.State.Applied()
 	v.last, _ = r.Log.LastIndex()

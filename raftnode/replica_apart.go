@@ -7,7 +7,7 @@ import (
 )
 
 func (r *replica) apart() bool {
-	return r.leadless() >= apartAfter || !r.Members().Majority(r.heard())
+	return r.withoutLeader() >= apartAfter || !r.Members().Majority(r.heard())
 }
 
 // heard returns the replicas whose boxes were heard lately, by their beats. One that
@@ -20,13 +20,13 @@ func (r *replica) heardWithout(left ident.BoxID) []ident.ReplicaID {
 	return r.Members().At(func(box ident.BoxID) bool { return box != left && r.peers.There(box) })
 }
 
-// leadless returns for how long the replica has known no leader.
-func (r *replica) leadless() time.Duration {
+// withoutLeader returns for how long the replica has known no leader.
+func (r *replica) withoutLeader() time.Duration {
 	v := r.seen.Load()
-	if v == nil || v.leadless.IsZero() {
+	if v == nil || v.leaderLost.IsZero() {
 		return 0
 	}
-	return r.now().Sub(v.leadless)
+	return r.now().Sub(v.leaderLost)
 }
 
 // leads reports whether this replica leads its shard, by its own last word.

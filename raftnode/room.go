@@ -51,7 +51,7 @@ const serviceRoom = "redhen/room/1"
 const (
 	roomTries   = 16               // rounds of making room for the same bytes
 	roomFor     = 10 * time.Minute // another box may look so long for it
-	roomKept    = 15 * time.Second // old debts leave it to the write for which it was made
+	roomKept    = 15 * time.Second // chunks that are missing for long leave it to the write for which it was made
 	roomRefused = time.Minute      // houses that had none are not asked for as much again
 )
 

@@ -105,7 +105,7 @@ var (
 	errUnsettled = errors.New("it is not settled what is needed")
 )
 
-// keepsAll says why no chunk may go now: a replica that is healed, apart, owes
+// keepsAll says why no chunk may go now: a replica that is healed, apart, misses
 // chunks or has no state yet; a snapshot that is on its way, from here or to here; a
 // journal that could not be read.
 func (rs *roots) keepsAll(ctx context.Context) error {
@@ -117,8 +117,8 @@ func (rs *roots) keepsAll(ctx context.Context) error {
 		return errNoReplica
 	}
 	for shard, rep := range reps {
-		// mutant: garbage goes while chunks are owed
-		if why := rep.unsettled(); why != "" {
+		// mutant: garbage goes while chunks are missing
+		if why := rep.whyUnsure(); why != "" {
 			return fmt.Errorf("%w: shard %s %s", errUnsettled, shard, why)
 		}
 	}
@@ -130,8 +130,8 @@ func (l *loop) nothingMoves(ctx context.Context) error {
 	return await(ctx, l.mail, func(done func(error)) { done(l.snapshotsMove()) })
 }
 
-// unsettled says why it is not known what the replica needs, "" when it is.
-func (r *replica) unsettled() string {
+// whyUnsure says why it is not known what the replica needs, "" when it is.
+func (r *replica) whyUnsure() string {
 	r.mu.Lock()
 	failed, offers := r.failed, r.snapshot != nil || r.making
 	r.mu.Unlock()
@@ -140,9 +140,9 @@ func (r *replica) unsettled() string {
 		return "stopped"
 	case r.Applied() == 0:
 		return "has no state yet"
-	case r.leadless() > 0 || r.seen.Load() == nil:
+	case r.withoutLeader() > 0 || r.seen.Load() == nil:
 		return "knows no leader"
-	case r.Shard != ident.CircleShard && r.debt.owes():
+	case r.Shard != ident.CircleShard && r.missing.any():
 		return "owes chunks"
 	case offers && r.Shard != ident.CircleShard:
 		return "offers a snapshot"
@@ -150,8 +150,8 @@ func (r *replica) unsettled() string {
 	return ""
 }
 
-// snapshotsMove reports a snapshot that is on its way, or a replica that is being
-// begun anew; on the loop.
+// snapshotsMove reports a snapshot that is on its way, or a replica that is
+// ending; on the loop.
 func (l *loop) snapshotsMove() error {
 	for shard, g := range l.groups {
 		if shard != ident.CircleShard && (g.intake != noSnapshot || len(g.sending) > 0) {

@@ -27,12 +27,12 @@ type Space struct {
 	room    *room
 	uploads *uploads
 
-	id    ident.ShardID
-	out   *outbox.Outbox
-	slots chan struct{} // bounds the writes that are sent side by side
-	shown shown
-	sums  sums
-	rules atomic.Pointer[catalog.Rules] // once they change no more
+	id      ident.ShardID
+	out     *outbox.Outbox
+	slots   chan struct{} // bounds the writes that are sent side by side
+	overlay overlay
+	sums    sums
+	rules   atomic.Pointer[catalog.Rules] // once they change no more
 
 	mu     sync.Mutex // guards what follows
 	change chan struct{}

@@ -13,7 +13,7 @@ import (
 
 // answerHere answers from a replica of this box. While that is of level 1, the digests of directories
 // follow from where it is; the term tells two branches of one era apart.
-func (s *Space) answerHere(rep *replica, q readCallOf) (r readReply, err error) {
+func (s *Space) answerHere(rep *replica, q readCall) (r readReply, err error) {
 	old, now := rep.level() < 2, rep.clock()
 	var where []byte
 	err = s.viewAt(rep, func(v catalog.View, applied uint64, open catalog.Digest) error {
@@ -38,7 +38,7 @@ func bounded(limit int) int {
 }
 
 // look reads one answer from a view.
-func look(v catalog.View, q readCallOf, now catalog.Clock) (r readReply, err error) {
+func look(v catalog.View, q readCall, now catalog.Clock) (r readReply, err error) {
 	switch q.Kind {
 	case readStat:
 		var e catalog.Entry
@@ -69,7 +69,7 @@ func look(v catalog.View, q readCallOf, now catalog.Clock) (r readReply, err err
 }
 
 // lookInto answers a question about what is in a directory.
-func lookInto(v catalog.View, q readCallOf) (r readReply, err error) {
+func lookInto(v catalog.View, q readCall) (r readReply, err error) {
 	dir, err := v.Stat(q.Path)
 	switch {
 	case err != nil:
@@ -90,7 +90,7 @@ func lookInto(v catalog.View, q readCallOf) (r readReply, err error) {
 }
 
 // serveRead answers another box from the replica here.
-func (ss *spaces) serveRead(ctx context.Context, from ident.BoxID, q readCallOf) (readReply, error) {
+func (ss *spaces) serveRead(ctx context.Context, from ident.BoxID, q readCall) (readReply, error) {
 	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
 		return readReply{Code: codeNotHere}, nil
 	}
@@ -114,7 +114,7 @@ func (ss *spaces) serveRead(ctx context.Context, from ident.BoxID, q readCallOf)
 // enoughFor waits until the state here has what readers at the asking box have
 // seen, and returns up to where it then is. A box that has just begun does not know
 // what they saw: for it the newest must be here, or as much as can be had.
-func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (applied uint64, err error) {
+func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCall) (applied uint64, err error) {
 	ctx, end := context.WithTimeout(ctx, readRetryFor/2)
 	defer end()
 	switch {
@@ -134,7 +134,7 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCallOf) (appl
 }
 
 // answerTo answers another box as its own replica would, with what it accepted on top.
-func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCallOf) (r readReply, err error) {
+func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCall) (r readReply, err error) {
 	ws := s.above(rep)
 	for _, b := range q.Own {
 		w, err := catalog.DecodeWrite(b)

@@ -43,7 +43,7 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	last := ErrApart
 	var holders []ident.ReplicaID
 	// mutant: the name before the bytes
-	if s.contents.hasAll(hs) { // of a copy, this box may owe them
+	if s.contents.hasAll(hs) { // of a copy, this box may miss them
 		holders = m.ReplicasOf(s.cfg.Box)
 	} else {
 		last = fmt.Errorf("%w: %w", ErrApart, chunk.ErrMissing)

@@ -79,7 +79,7 @@ type CardStatus struct {
 	Branch  bool `cbor:"5,keyasint,omitempty"` // and what only it has is not home yet
 }
 
-// CareStatus is what the care of this box came to.
+// CareStatus is what the upkeep of this box came to.
 type CareStatus struct {
 	Scrub   scrub.Status `cbor:"1,keyasint"`
 	Waiting int          `cbor:"2,keyasint,omitempty"` // chunks that nothing seems to need, and that still wait

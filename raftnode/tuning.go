@@ -7,7 +7,7 @@ import (
 )
 
 // Raft's timers, in ticks of Config.Tick (250 ms): a heartbeat every 0.5 s, an
-// election after 4–8 s without one, which is longer than a card's stall (FACTS.md).
+// election after 4–8 s without one, which is longer than a card's stall.
 const (
 	heartbeatTicks = 2
 	electionTicks  = 16
@@ -32,7 +32,7 @@ const (
 	tidyEvery        = time.Second
 	catchUpFor       = 10 * time.Minute // after a start, a replica may hear of old writes for so long
 	planEvery        = 2 * time.Second
-	matchSlack       = 64 // entries of which a learner may still owe chunks when it becomes a voter
+	matchSlack       = 64 // entries of which a learner may still miss chunks when it becomes a voter
 	leaderMoveEvery  = time.Minute
 	writerRunLength  = 3
 )
@@ -41,8 +41,8 @@ const (
 const (
 	newestFor   = 2 * time.Minute       // what was written in so long before the last start ended is read again
 	newestPause = 20 * time.Millisecond // between two of them: people use the disk, too
-	debtRetry   = 5 * time.Second
-	debtBatch   = 64               // chunks asked for in one go
+	retrySlow   = 5 * time.Second
+	fetchBatch  = 64               // chunks asked for in one go
 	maxCovered  = 1024             // entries looked at before a voter may leave
 	brakeFor    = 5 * time.Second  // writes that would keep a voter from leaving wait so long
 	brakePause  = 25 * time.Second // and go on for so long before they wait again

@@ -18,7 +18,7 @@ import (
 
 // Two sides of a circle may each go on without the other. When one of them is to go on
 // for both, the boxes of the other merge into it: they take the winner's records of the
-// circle, put their own states aside as a branch, and bring what only the branch has
+// circle, make their own states branches, and bring what only the branch has
 // as writes that wait in the journals. A branch is kept until the winner has all of it.
 
 // mergeNote is the note that this box merges. It stands from before anything was moved
@@ -166,7 +166,7 @@ func (b Box) readMergeNote() (w mergeNote, ok bool) {
 	return w, ok
 }
 
-// turnBack takes the box's own records of the circle up again, if a merge had put them aside and no others in their place.
+// turnBack takes the box's own records of the circle up again, if a merge had retired them and put no others in their place.
 func (b Box) turnBack() error {
 	if !disk.Exists(b.Path(statedir.Way)) && !disk.Exists(b.ShardPath(ident.CircleShard, statedir.DotTheirs)) {
 		return nil

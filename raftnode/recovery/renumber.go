@@ -7,7 +7,7 @@ import (
 	"redhen/raftnode/disk"
 )
 
-// Place is what a replica whose log was lost begins anew with.
+// Place is the number, the term and the state with which a replica goes on that has no log.
 type Place struct {
 	ID    ident.ReplicaID // its old number, or a new one
 	Term  uint64          // up to which it takes part in nothing; zero: that of its state

@@ -9,7 +9,7 @@ import (
 	"redhen/raftnode/recovery"
 )
 
-// A replica whose state has parted from its leader's makes it a branch (branch.go), and goes on with the
+// A replica whose state has parted from its leader's makes it a branch (branches.go), and goes on with the
 // leader's. It keeps its number, so that nobody has to decide anything: all others may have parted, too. It goes on in a
 // later term, in which nothing counts that it said before. Which side leads is all one, as each brings home what it has.
 

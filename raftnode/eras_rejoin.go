@@ -72,13 +72,13 @@ func (e *eras) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.
 		return ErrNoCircle
 	}
 	if old.failure() != nil {
-		return fmt.Errorf("give way: %w", old.failure())
+		return fmt.Errorf("merge: %w", old.failure())
 	}
 	if err := e.copies.fetchForMerge(ctx, id, boxes); err != nil {
-		return fmt.Errorf("give way: %w", err)
+		return fmt.Errorf("merge: %w", err)
 	}
 	if err := e.recovery.NoteMerge(old.ID, id); err != nil {
-		return fmt.Errorf("give way: %w", err)
+		return fmt.Errorf("merge: %w", err)
 	}
 	e.log.Info("gives way", "replica", id)
 	e.mail.put(func() { e.loop.stopWith(ErrAnew) })

@@ -22,7 +22,7 @@ import (
 // names lists the root as readers here see it.
 func names(t *testing.T, s *Space, rep *replica) (list []string) {
 	t.Helper()
-	r, err := s.answerHere(rep, readCallOf{Kind: readList})
+	r, err := s.answerHere(rep, readCall{Kind: readList})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 			}
 		}
 		err := viewWith(rep, kept, func(v catalog.View) error {
-			r, err := look(v, readCallOf{Kind: readList}, catalog.Clock{})
+			r, err := look(v, readCall{Kind: readList}, catalog.Clock{})
 			for _, e := range r.Entries {
 				want = append(want, e.Name)
 			}
@@ -103,7 +103,7 @@ func TestReadersDoNotShareALayer(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for range 50 {
-				r, err := s.answerHere(rep, readCallOf{Kind: readList})
+				r, err := s.answerHere(rep, readCall{Kind: readList})
 				if err != nil || len(r.Entries) < 50 {
 					t.Errorf("%d entries, %v", len(r.Entries), err)
 					return
@@ -141,7 +141,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 						<-ctx.Done()
 						return
 					}
-					var q readCallOf
+					var q readCall
 					if err := wire.Read(st, 0, &q); err != nil {
 						t.Errorf("box %d: %v", i, err)
 					}
@@ -149,7 +149,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 				})
 			}
 			began := time.Now()
-			r, err := s.askHolders(t.Context(), readCallOf{}, ask)
+			r, err := s.askHolders(t.Context(), readCall{}, ask)
 			if took := time.Since(began); want >= 0 && (err != nil || r.Applied != 9 || took != want) {
 				t.Errorf("%s: %+v, %v after %v, want %v", boxes, r, err, took, want)
 			}

@@ -169,7 +169,7 @@ func (e *eras) offerAll() {
 // leaderless reports whether nobody has led the group for long. A replica without a vote is not told that its
 // leader is gone, but does not hear its box either.
 func (g *group) leaderless() bool {
-	return g.rep.leadless() >= apartAfter || g.lead != 0 && !g.loop.beats.alive(g.leaderBox())
+	return g.rep.withoutLeader() >= apartAfter || g.lead != 0 && !g.loop.beats.alive(g.leaderBox())
 }
 
 // lostMost reports whether those voters that are in the circle are no majority.

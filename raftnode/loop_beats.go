@@ -81,7 +81,7 @@ func (b *beats) noticeSilence() {
 // leader: it may sleep, and a replica without a vote never asks for one.
 func (l *loop) seekLeaders() {
 	for shard, g := range l.groups {
-		if g.asleep || g.lead != 0 || g.rep.failure() != nil || g.rep.leadless() < beatMissing {
+		if g.asleep || g.lead != 0 || g.rep.failure() != nil || g.rep.withoutLeader() < beatMissing {
 			continue
 		}
 		for _, box := range g.mem.Boxes {

@@ -14,13 +14,13 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// What the only box of a circle owes, nobody will bring. So it need not wait to say which files are broken.
+// What the only box of a circle misses, nobody will bring. So it need not wait to say which files are broken.
 
 // brokenList is what brokenFiles found last.
 type brokenList struct {
 	mu      sync.Mutex // guards what follows, and is held while the state is read
 	paths   []string
-	unpaid  map[manifest.Print]bool
+	inVain  map[manifest.Print]bool
 	applied uint64
 	rest    time.Time // until then it is not read again
 }
@@ -29,36 +29,36 @@ type brokenList struct {
 const brokenRest = 20
 
 // brokenFiles returns the paths of the files whose contents could not be had.
-func (d *debt) brokenFiles(alone bool) []string {
-	b := &d.broken
+func (m *missing) brokenFiles(alone bool) []string {
+	b := &m.broken
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !alone && len(b.unpaid) == 0 {
+	if !alone && len(b.inVain) == 0 {
 		return nil
 	}
-	unpaid := d.unpaid()
-	maps.DeleteFunc(unpaid, func(p manifest.Print, _ bool) bool { return !alone && !b.unpaid[p] })
-	if len(unpaid) == 0 {
-		b.paths, b.unpaid = nil, nil
+	inVain := m.inVain()
+	maps.DeleteFunc(inVain, func(p manifest.Print, _ bool) bool { return !alone && !b.inVain[p] })
+	if len(inVain) == 0 {
+		b.paths, b.inVain = nil, nil
 		return nil
 	}
-	begun, applied := time.Now(), d.rep.Applied()
-	if begun.Before(b.rest) || applied == b.applied && maps.Equal(unpaid, b.unpaid) {
+	begun, applied := time.Now(), m.rep.Applied()
+	if begun.Before(b.rest) || applied == b.applied && maps.Equal(inVain, b.inVain) {
 		return b.paths
 	}
-	_ = d.rep.State.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
-		b.paths, b.unpaid, b.applied = catalog.View{Reader: r}.FilesWith(unpaid), unpaid, applied
+	_ = m.rep.State.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
+		b.paths, b.inVain, b.applied = catalog.View{Reader: r}.FilesWith(inVain), inVain, applied
 		return nil
 	})
 	b.rest = time.Now().Add(brokenRest * time.Since(begun))
 	return b.paths
 }
 
-func (d *debt) unpaid() map[manifest.Print]bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (m *missing) inVain() map[manifest.Print]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	prints := map[manifest.Print]bool{}
-	for _, o := range slices.Concat(d.queue, d.paying) {
+	for _, o := range slices.Concat(m.queue, m.fetching) {
 		if o.old {
 			prints[o.content.Print()] = true
 		}
@@ -68,8 +68,8 @@ func (d *debt) unpaid() map[manifest.Print]bool {
 
 // noteBroken has a file looked for whose chunk went without a trace.
 func (s *Space) noteBroken() {
-	if rep := s.here(); rep != nil && !rep.debt.owes() {
-		rep.debt.doubt()
+	if rep := s.here(); rep != nil && !rep.missing.any() {
+		rep.missing.doubt()
 	}
 }
 
@@ -83,7 +83,7 @@ func (u *upkeep) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) 
 		}
 	}
 	for shard, rep := range u.replicas.all() {
-		if shard != ident.CircleShard && rep.failure() == nil && rep.debt.owes() {
+		if shard != ident.CircleShard && rep.failure() == nil && rep.missing.any() {
 			rep.eachNeeded(ctx, note)
 		}
 	}

@@ -12,56 +12,56 @@ import (
 	"redhen/raftnode/kv"
 )
 
-// shown is what readers here see above a replica's state: the writes of this box
+// overlay is what readers here see above a replica's state: the writes of this box
 // that the state may not have yet, applied once and kept until something changes. Its
 // methods are safe for concurrent use.
-type shown struct {
-	mu      sync.Mutex // guards what follows
-	rep     *replica
-	applied uint64          // the state's, when it was made
-	writes  []catalog.Write // applied in this order
-	layer   *kv.Layer       // its base is read only while it is made
-	digest  catalog.Digest  // of the writes
-	whole   bool            // every write found what it builds on
+type overlay struct {
+	mu       sync.Mutex // guards what follows
+	rep      *replica
+	applied  uint64          // the state's, when it was made
+	writes   []catalog.Write // applied in this order
+	layer    *kv.Layer       // its base is read only while it is made
+	digest   catalog.Digest  // of the writes
+	resolved bool            // every write found what it builds on
 }
 
 // over returns a layer with the writes above the state r of rep at applied, and their digest.
 // What was made before is used as far as it goes: while the other houses are away, one more
 // write costs one more step.
-func (c *shown) over(rep *replica, r kv.Reader, applied uint64, ws []catalog.Write) (*kv.Layer, catalog.Digest, error) {
+func (c *overlay) over(rep *replica, r kv.Reader, applied uint64, ws []catalog.Write) (*kv.Layer, catalog.Digest, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.begins(rep, applied, ws) {
-		c.rep, c.applied, c.writes, c.layer, c.whole = rep, applied, nil, kv.NewLayer(r), true
+		c.rep, c.applied, c.writes, c.layer, c.resolved = rep, applied, nil, kv.NewLayer(r), true
 		c.digest = catalog.Digest{}
 	}
 	layer := c.layer.Over(r)
 	if more := ws[len(c.writes):]; len(more) > 0 {
-		left, err := overlay(layer, applied+uint64(len(c.writes)), more)
+		left, err := applyAbove(layer, applied+uint64(len(c.writes)), more)
 		if err != nil {
-			c.layer, c.whole = nil, false
+			c.layer, c.resolved = nil, false
 			return nil, c.digest, err
 		}
 		for _, w := range more {
 			c.digest = c.digest.And(fmt.Append(nil, w.ID, w.Level))
 		}
-		c.writes, c.whole, c.layer = ws, left == 0, layer
+		c.writes, c.resolved, c.layer = ws, left == 0, layer
 		layer = layer.Over(r) // its own copy: others read it, too
 	}
 	return layer, c.digest, nil
 }
 
 // forget frees what was made.
-func (c *shown) forget() {
+func (c *overlay) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.layer, c.writes = nil, nil
 }
 
 // begins reports whether ws go on where the layer ends, above the same state.
-func (c *shown) begins(rep *replica, applied uint64, ws []catalog.Write) bool {
+func (c *overlay) begins(rep *replica, applied uint64, ws []catalog.Write) bool {
 	if c.layer == nil || c.rep != rep || c.applied != applied || len(ws) < len(c.writes) ||
-		len(ws) > len(c.writes) && !c.whole {
+		len(ws) > len(c.writes) && !c.resolved {
 		return false
 	}
 	if len(c.writes) == 0 || &ws[0] == &c.writes[0] {
@@ -80,10 +80,10 @@ func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, ope
 	ws := s.above(rep)
 	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		if len(ws) == 0 {
-			s.shown.forget()
+			s.overlay.forget()
 			return fn(catalog.View{Reader: r}, applied, catalog.Digest{})
 		}
-		layer, open, err := s.shown.over(rep, r, applied, ws)
+		layer, open, err := s.overlay.over(rep, r, applied, ws)
 		if err != nil {
 			return err
 		}
@@ -112,17 +112,17 @@ func (s *Space) above(rep *replica) []catalog.Write {
 func viewWith(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
 	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
-		if _, err := overlay(layer, applied, ws); err != nil {
+		if _, err := applyAbove(layer, applied, ws); err != nil {
 			return err
 		}
 		return fn(catalog.View{Reader: layer})
 	})
 }
 
-// overlay applies writes to a layer. One that builds on another which comes later
+// applyAbove applies writes to a layer. One that builds on another which comes later
 // in the list, as may be after a restart, is tried again behind it. It returns how
 // many found nothing to build on.
-func overlay(layer *kv.Layer, index uint64, ws []catalog.Write) (left int, err error) {
+func applyAbove(layer *kv.Layer, index uint64, ws []catalog.Write) (left int, err error) {
 	for progress := true; progress && len(ws) > 0; {
 		var again []catalog.Write
 		for _, w := range ws {
@@ -146,12 +146,12 @@ func overlay(layer *kv.Layer, index uint64, ws []catalog.Write) (left int, err e
 //
 // Its last entry is decided when the state has it, or one of a later term: that leader had it in its log, or never will.
 func (r *replica) stillShown() []catalog.Write {
-	r.rest.Lock()
-	defer r.rest.Unlock()
-	if index, term := r.State.Applied(); index >= r.rest.end.Index || term > r.rest.end.Term {
-		r.rest.end, r.rest.writes = entry.Position{}, nil
+	r.shownTail.Lock()
+	defer r.shownTail.Unlock()
+	if index, term := r.State.Applied(); index >= r.shownTail.end.Index || term > r.shownTail.end.Term {
+		r.shownTail.end, r.shownTail.writes = entry.Position{}, nil
 	}
-	return r.rest.writes
+	return r.shownTail.writes
 }
 
 // undecided returns the writes that the log has beyond the state, with room for no more.
@@ -160,9 +160,9 @@ func (r *replica) undecided() []catalog.Write {
 	if end.Index <= applied {
 		return nil
 	}
-	r.rest.Lock()
-	defer r.rest.Unlock()
-	if r.rest.end != end || r.rest.applied != applied {
+	r.shownTail.Lock()
+	defer r.shownTail.Unlock()
+	if r.shownTail.end != end || r.shownTail.applied != applied {
 		ws, err := r.tailWrites()
 		if err != nil {
 			r.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
@@ -171,9 +171,9 @@ func (r *replica) undecided() []catalog.Write {
 		for i := range ws {
 			ws[i].Floor = 0 // it would hide what this box keeps, which comes behind
 		}
-		r.rest.end, r.rest.applied, r.rest.writes = end, applied, slices.Clip(ws)
+		r.shownTail.end, r.shownTail.applied, r.shownTail.writes = end, applied, slices.Clip(ws)
 	}
-	return r.rest.writes
+	return r.shownTail.writes
 }
 
 // ownTail returns the writes of this box that its log has beyond the state.

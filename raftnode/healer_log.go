@@ -16,8 +16,8 @@ import (
 )
 
 // A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
-// said it had. Where the others decide without it, it begins anew under another number. Where they
-// cannot, it is one of two voters at most, and then its promises are known all the same (vouch.go).
+// said it had. Where the others decide without it, it gets another number. Where they
+// cannot, it is one of two voters at most, and then its promises are known all the same (healer_vouch.go).
 
 // renumber finds a place for a replica whose log was lost. What the log
 // alone knew of this box's own writes is put into the journal first.
@@ -44,7 +44,7 @@ func (h *healer) renumber(ctx context.Context, rep *replica) {
 			return
 		}
 		h.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
-		pause(ctx, debtRetry)
+		pause(ctx, retrySlow)
 	}
 }
 
@@ -54,7 +54,7 @@ func (h *healer) seeNewest(ctx context.Context, shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	r, err := h.spaces.Space(shard).askOnce(ctx, readCallOf{Shard: shard, Kind: readStats})
+	r, err := h.spaces.Space(shard).askOnce(ctx, readCall{Shard: shard, Kind: readStats})
 	if err == nil && r.Applied == 0 {
 		err = errBehind
 	}
@@ -107,7 +107,7 @@ func (h *healer) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, 
 		switch {
 		case r.Box != h.cfg.Box:
 		case r.ID != rep.ID:
-			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (behind.go)
+			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (group_behind.go)
 		default:
 			p.Replicas[i].ID = next
 		}

@@ -19,7 +19,7 @@ import (
 var ErrStateRotten = errors.New("the state file has rotted, and no other house has it now")
 
 const (
-	mendFor   = time.Minute     // a chunk that has rotted is fetched so long before it counts as owed
+	mendFor   = time.Minute     // a chunk that has rotted is fetched so long before it counts as missing
 	mendAfter = 2 * time.Second // who found it by reading fetches it first
 )
 
@@ -71,7 +71,7 @@ func (u *upkeep) mendLost(ctx context.Context) int {
 }
 
 // mendAll fetches chunks that have rotted from other houses. What nothing here
-// needs is let go; what cannot be had is owed from now on, and returned.
+// needs is let go; what cannot be had is missing from now on, and returned.
 func (u *upkeep) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.Hash) {
 	if len(lost) == 0 {
 		return nil
@@ -93,7 +93,7 @@ func (u *upkeep) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.H
 		u.health.mended(shard, mends{chunks: len(missing) - len(still)})
 		if err != nil || len(still) > 0 {
 			u.log.Warn("mend chunks", "shard", shard, "chunks", len(still), "err", err)
-			rep.debt.doubt()
+			rep.missing.doubt()
 			left = append(left, still...)
 		}
 	}
@@ -101,7 +101,7 @@ func (u *upkeep) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.H
 }
 
 // neededOf returns those of the chunks that the state here needs. A listing that is
-// lost itself hides what it lists: that is found when it is back (see debt).
+// lost itself hides what it lists: that is found when it is back (see missing).
 func (r *replica) neededOf(ctx context.Context, lost []chunk.Hash) (needed []chunk.Hash) {
 	wanted := map[chunk.Hash]bool{}
 	for _, h := range lost {
@@ -157,13 +157,13 @@ func (u *upkeep) checkLists(ctx context.Context) (read, bad int) {
 			continue
 		}
 		if shard != ident.CircleShard {
-			rep.debt.audit(ctx)
+			rep.missing.audit(ctx)
 		}
 	}
 	return read, bad
 }
 
-// check verifies the state file and its second copy. The replica of a bad one is opened anew (openState).
+// check verifies the state file and its second copy. The replica of a bad one is opened anew (disk.Folder.Open).
 // Where both are good, what was set aside is not needed any more.
 func (r *replica) check(ctx context.Context) error {
 	err := r.State.Check(ctx)
@@ -181,10 +181,10 @@ func (r *replica) check(ctx context.Context) error {
 }
 
 // audit looks whether everything is here that the state names, and has fetched
-// what is not. Unlike a rescan it leaves the replica whole until something is missing.
-func (d *debt) audit(ctx context.Context) {
+// what is not. Unlike a rescan it leaves the replica complete until something is missing.
+func (m *missing) audit(ctx context.Context) {
 	var contents []manifest.Content
-	err := d.rep.State.View(func(r kv.Reader) error {
+	err := m.rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).Contents() {
 			if len(c.Chunks) > 0 {
 				contents = append(contents, c)
@@ -193,22 +193,22 @@ func (d *debt) audit(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		d.rep.health.trouble(d.rep.Shard, err)
+		m.rep.health.trouble(m.rep.Shard, err)
 		return
 	}
 	for _, c := range contents {
 		if ctx.Err() != nil {
 			return
 		}
-		if !d.rep.contents.isHere(ctx, c) {
-			d.doubt()
+		if !m.rep.contents.isHere(ctx, c) {
+			m.doubt()
 			return
 		}
 	}
 }
 
 // doubt has everything looked at again, and the leader told that chunks may be missing.
-func (d *debt) doubt() {
-	d.rescan()
-	d.rep.mail.put(func() { d.rep.loop.tellComplete(d.rep) })
+func (m *missing) doubt() {
+	m.rescan()
+	m.rep.mail.put(func() { m.rep.loop.tellComplete(m.rep) })
 }

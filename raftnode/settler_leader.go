@@ -15,7 +15,7 @@ func (s *settler) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxI
 		if rep.parted() { // readers here would not see what is decided
 			return "", ErrApart
 		}
-		if err := rep.failure(); err == nil && rep.leadless() < apartAfter {
+		if err := rep.failure(); err == nil && rep.withoutLeader() < apartAfter {
 			return s.ownLeader(ctx, rep)
 		}
 	}
@@ -46,7 +46,7 @@ func (s *settler) ownLeader(ctx context.Context, rep *replica) (ident.BoxID, err
 		rep.wake()
 		select {
 		case <-change:
-		case <-rep.life.Done(): // given up, or begun anew
+		case <-rep.life.Done(): // it has ended
 			return "", errNotLeader
 		case <-ctx.Done():
 			return "", ErrApart

@@ -89,9 +89,9 @@ func (r *replica) copyState(of *disk.Replica, base string) (*ownSnapshot, error)
 func (r *replica) dropSnapshot(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.ended; e != nil && r.now().Sub(e.made) > snapshotPatience {
+	if e := r.endCopy; e != nil && r.now().Sub(e.made) > snapshotPatience {
 		r.withdraw(e)
-		r.ended = nil
+		r.endCopy = nil
 	}
 	s := r.snapshot
 	switch {

@@ -17,7 +17,7 @@ import (
 
 // Raft takes it for granted that what was committed once is in the log of every later leader. A disk that
 // forgets breaks that, and raft does not look. So replicas compare: entries when they come, a snapshot
-// before it takes the place of a state, and the sums of their states. Who differs from the leader parts (part.go).
+// before it takes the place of a state, and the sums of their states. Who differs from the leader parts (eras_part.go).
 
 // agrees reports whether raft may hear a message, which is held against what is here.
 func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {

@@ -58,7 +58,7 @@ func (rm *room) trimStates(ctx context.Context) {
 // purged is told that something was removed for good.
 func (r *replica) purged() {
 	r.trimmed.Store(false)
-	r.debt.recheck()
+	r.missing.recheck()
 	r.on.wantsRoom()
 }
 

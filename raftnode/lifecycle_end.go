@@ -33,7 +33,7 @@ type exit struct {
 	then  func(error)     // is told how it went, on the loop; nil: nobody is
 
 	// Where a step fails, the replica is opened again after a while, and whatever ended it does so again.
-	retryAfter time.Duration // zero: debtRetry
+	retryAfter time.Duration // zero: retrySlow
 	fatal      bool          // the box stops instead, and its next start goes on
 }
 
@@ -85,7 +85,7 @@ func (lc *lifecycle) lastSteps(rep *replica, e exit) {
 		if disk.Exists(rep.Path) {
 			next = rep.ID
 		}
-		if pause(rep.life, cmp.Or(e.retryAfter, debtRetry)) { // readers here miss nothing meanwhile
+		if pause(rep.life, cmp.Or(e.retryAfter, retrySlow)) { // readers here miss nothing meanwhile
 			lc.succeed(rep, next, func(error) {})
 		}
 	case e.fate == retired:

@@ -36,7 +36,7 @@ type branches struct {
 
 const branchEvery = 2 * time.Second
 
-// branch is a state that was put aside and is not home yet.
+// branch is a state that was retired and is not home yet.
 type branch struct {
 	shard ident.ShardID
 	id    ident.ReplicaID

@@ -91,7 +91,7 @@ func (s *Space) answer(ctx context.Context, p *outbox.Write, insist int, passed 
 		return res.Write, res.Kept, nil
 	}
 	if !out.Status.Refused() && s.tentative(p, out).Status.Refused() { // a rival came just before the promise
-		s.shown.forget()
+		s.overlay.forget()
 	}
 	s.changed()
 	return out, 1, nil

@@ -27,7 +27,7 @@ func (l *loop) reconcile() {
 		return nil
 	})
 	for shard, p := range wanted {
-		l.groups[shard].askWhole()
+		l.groups[shard].askComplete()
 		if len(p.Replicas) > 0 {
 			l.groups[shard].reconcile(p.Replicas)
 		}
@@ -169,8 +169,8 @@ func (g *group) fit(id ident.ReplicaID) bool {
 	if !ok || !g.loop.beats.alive(box) || pr.State != tracker.StateReplicate || pr.Match < g.mark {
 		return false
 	}
-	// mutant: promote with debt
-	if w := g.whole[id]; g.shard != ident.CircleShard && (w.to == 0 || w.to+matchSlack < g.mark) {
+	// mutant: promote with missing chunks
+	if w := g.complete[id]; g.shard != ident.CircleShard && (w.to == 0 || w.to+matchSlack < g.mark) {
 		return false
 	}
 	return true

@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/directory"
 )
 
-// healer gets from other boxes what a replica has lost: its state (this file), or a place after a lost log (anew.go).
+// healer gets from other boxes what a replica has lost: its state (this file), or a place after a lost log (healer_log.go).
 type healer struct {
 	*base
 	loop      *loop
@@ -29,7 +29,7 @@ var (
 	// aside; this box could not restore it, and waits for another house's.
 	ErrStateDamaged = errors.New("the state file is damaged")
 	// ErrLogLost says that the raft log of the box was damaged, and with it what its
-	// replicas promised. They begin anew with what other houses know (anew.go).
+	// replicas promised. They go on with what other houses know (healer_log.go).
 	ErrLogLost = errors.New("the raft log is damaged")
 )
 
@@ -64,7 +64,7 @@ func (h *healer) rebuild(ctx context.Context, rep *replica) {
 			pool = time.Now().Add(rep.poolAfter())
 		}
 		h.log.Info("state not to be had now", "shard", rep.Shard, "err", err)
-		pause(ctx, debtRetry)
+		pause(ctx, retrySlow)
 	}
 }
 

@@ -20,7 +20,7 @@ func (s *Space) ListBack(ctx context.Context, path, before string, limit int) ([
 // Find returns files in a directory and below it by their kind and time, the newest first; more
 // says that there may be others (Query.Behind).
 func (s *Space) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.Found, more bool, err error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readFind, Path: path, Query: q, Limit: limit})
+	r, err := s.ask(ctx, readCall{Kind: readFind, Path: path, Query: q, Limit: limit})
 	return r.Found, r.More || len(r.Found) == bounded(limit), err
 }
 
@@ -30,7 +30,7 @@ func (s *Space) Named(ctx context.Context, dir, name string) (*catalog.Entry, er
 	if s.here() == nil && s.level() < 2 {
 		return s.namedAtOld(ctx, dir, name)
 	}
-	r, err := s.ask(ctx, readCallOf{Kind: readNamed, Path: dir, From: name})
+	r, err := s.ask(ctx, readCall{Kind: readNamed, Path: dir, From: name})
 	if err != nil || len(r.Entries) == 0 {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (s *Space) Rules(ctx context.Context) (catalog.Rules, error) {
 			return catalog.Rules{Level: 1}, nil
 		}
 	}
-	r, err := s.ask(ctx, readCallOf{Kind: readRules})
+	r, err := s.ask(ctx, readCall{Kind: readRules})
 	if err == nil && r.Rules.Final() {
 		s.rules.Store(&r.Rules)
 	}

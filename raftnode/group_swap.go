@@ -18,8 +18,8 @@ type brake struct {
 	held   bool // it held a write back: the next ones go on for a while
 }
 
-// rest is how long after it was pulled the brake may be pulled again.
-func (b brake) rest() time.Duration {
+// pause is how long after it was pulled the brake may be pulled again.
+func (b brake) pause() time.Duration {
 	if b.held {
 		return brakeFor + brakePause
 	}
@@ -43,7 +43,7 @@ func (g *group) braking(target []ident.ReplicaID) bool {
 // target is heard, and has every chunk that was promised. It is asked at every beat.
 //
 // A chunk is promised by an entry whose holders were a majority of the voters of its
-// time. Those that stay may be one of them alone, and the others owe it still.
+// time. Those that stay may be one of them alone, and the others miss it still.
 func (g *group) mayLeave(target []ident.ReplicaID) bool {
 	if !member.Most(target, g.heard(target)) {
 		return false
@@ -55,7 +55,7 @@ func (g *group) mayLeave(target []ident.ReplicaID) bool {
 	if g.braking(target) {
 		return g.covered(target)
 	}
-	if now := g.now(); !slices.Equal(g.brake.target, target) || now.Sub(g.brake.since) > g.brake.rest() {
+	if now := g.now(); !slices.Equal(g.brake.target, target) || now.Sub(g.brake.since) > g.brake.pause() {
 		g.brake = brake{target: slices.Clone(target), tail: g.tail, since: now}
 		g.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.tail)
 	}
@@ -77,9 +77,9 @@ func (g *group) covered(target []ident.ReplicaID) bool {
 	to := map[ident.ReplicaID]uint64{}
 	var sorted []uint64
 	for _, id := range target {
-		to[id] = g.whole[id].to
+		to[id] = g.complete[id].to
 		if id == g.id {
-			to[id] = g.rep.debt.wholeTo(g.rep.Applied())
+			to[id] = g.rep.missing.completeTo(g.rep.Applied())
 		}
 		sorted = append(sorted, to[id])
 	}
@@ -90,7 +90,7 @@ func (g *group) covered(target []ident.ReplicaID) bool {
 	}
 	for next := from + 1; next <= last; {
 		entries, err := g.rep.Log.Entries(next, last+1, entry.Max)
-		if err != nil { // cut away: somebody owes what is long in the state
+		if err != nil { // cut away: somebody misses what is long in the state
 			return false
 		}
 		for _, e := range entries {

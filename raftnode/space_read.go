@@ -47,8 +47,8 @@ const (
 	readRules readKind = 11
 )
 
-// readCallOf is one question about a space.
-type readCallOf struct {
+// readCall is one question about a space.
+type readCall struct {
 	Shard ident.ShardID `cbor:"1,keyasint"`
 	Kind  readKind      `cbor:"2,keyasint"`
 	Path  string        `cbor:"3,keyasint,omitempty"` // or the text to search for
@@ -110,7 +110,7 @@ func codes() map[string]error {
 
 // Stat returns what stands at a path; the root is "".
 func (s *Space) Stat(ctx context.Context, path string) (catalog.Entry, error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readStat, Path: path})
+	r, err := s.ask(ctx, readCall{Kind: readStat, Path: path})
 	if err != nil || len(r.Entries) != 1 {
 		return catalog.Entry{}, orMissing(err)
 	}
@@ -133,7 +133,7 @@ func (s *Space) List(ctx context.Context, path, after string, limit int) ([]cata
 func (s *Space) list(ctx context.Context, kind readKind, path, after string, limit int) ([]catalog.Entry, error) {
 	var list []catalog.Entry
 	for {
-		r, err := s.ask(ctx, readCallOf{Kind: kind, Path: path, From: after, Limit: limit - len(list)})
+		r, err := s.ask(ctx, readCall{Kind: kind, Path: path, From: after, Limit: limit - len(list)})
 		if err != nil {
 			return nil, err
 		}
@@ -147,19 +147,19 @@ func (s *Space) list(ctx context.Context, kind readKind, path, after string, lim
 
 // Versions returns the kept versions of a file, the newest first.
 func (s *Space) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readVersions, Path: path})
+	r, err := s.ask(ctx, readCall{Kind: readVersions, Path: path})
 	return r.Versions, err
 }
 
 // Removed returns at most limit removed files and directories, from a cursor on.
 func (s *Space) Removed(ctx context.Context, from string, limit int) ([]catalog.Removed, error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readRemoved, From: from, Limit: limit})
+	r, err := s.ask(ctx, readCall{Kind: readRemoved, From: from, Limit: limit})
 	return r.Removed, err
 }
 
 // Locks returns the locks in force.
 func (s *Space) Locks(ctx context.Context) ([]catalog.Lock, error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readLocks})
+	r, err := s.ask(ctx, readCall{Kind: readLocks})
 	return r.Locks, err
 }
 
@@ -167,19 +167,19 @@ func (s *Space) Locks(ctx context.Context) ([]catalog.Lock, error) {
 // there may be others. Another box, which answers while none of this one's replicas can,
 // gives maxSearch at most.
 func (s *Space) Search(ctx context.Context, text string, limit int) (found []catalog.Found, more bool, err error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readSearch, Path: text, Limit: limit})
+	r, err := s.ask(ctx, readCall{Kind: readSearch, Path: text, Limit: limit})
 	return r.Found, r.More || len(r.Found) >= limit || len(r.Found) == maxSearch && s.here() == nil, err
 }
 
 // Stats returns how much the space holds.
 func (s *Space) Stats(ctx context.Context) (catalog.Stats, error) {
-	r, err := s.ask(ctx, readCallOf{Kind: readStats})
+	r, err := s.ask(ctx, readCall{Kind: readStats})
 	return r.Stats, err
 }
 
 // ask answers from this box's replica, else from the first other one that can. A
 // replica that is about to begin, moves or is restored, is waited for a little.
-func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
+func (s *Space) ask(ctx context.Context, q readCall) (readReply, error) {
 	if s.hopeless(ctx) {
 		return readReply{}, ErrApart
 	}
@@ -200,7 +200,7 @@ func (s *Space) ask(ctx context.Context, q readCallOf) (readReply, error) {
 // askAny is for when nobody has all that readers here have seen, as while a new
 // leader is found: an answer from what there is, with the last writes of this box on
 // top, is better than none.
-func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply, error) {
+func (s *Space) askAny(ctx context.Context, q readCall, err error) (readReply, error) {
 	if rep := s.makeshift(); rep != nil && !errors.Is(err, errBehind) {
 		return s.answerHere(rep, q)
 	}
@@ -214,7 +214,7 @@ func (s *Space) askAny(ctx context.Context, q readCallOf, err error) (readReply,
 	return s.askOnce(ctx, q)
 }
 
-func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
+func (s *Space) askOnce(ctx context.Context, q readCall) (readReply, error) {
 	if rep := s.serving(); rep != nil {
 		return s.answerHere(rep, q)
 	}
@@ -228,7 +228,7 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 	if s.level() >= 2 {
 		q.Date = s.now().UnixMilli()
 	}
-	q.Index, q.Own = s.unsettled(q.Any)
+	q.Index, q.Own = s.ownView(q.Any)
 	r, err := s.askHolders(ctx, q, s.peers.Nearest(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
@@ -240,7 +240,7 @@ func (s *Space) askOnce(ctx context.Context, q readCallOf) (readReply, error) {
 
 // askHolders returns the first answer of the boxes, which are asked in this order:
 // the next one when one fails, or beside it when it is slow.
-func (s *Space) askHolders(ctx context.Context, q readCallOf, boxes []ident.BoxID) (readReply, error) {
+func (s *Space) askHolders(ctx context.Context, q readCall, boxes []ident.BoxID) (readReply, error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end() // of those that are still asked
 	type answer struct {
@@ -278,7 +278,7 @@ func (s *Space) askHolders(ctx context.Context, q readCallOf, boxes []ident.BoxI
 }
 
 // askBox asks one box.
-func (s *Space) askBox(ctx context.Context, q readCallOf, box ident.BoxID) (r readReply, err error) {
+func (s *Space) askBox(ctx context.Context, q readCall, box ident.BoxID) (r readReply, err error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
 	err = s.line.Call(ctx, box, serviceRead, q, &r)
@@ -292,8 +292,8 @@ func (s *Space) askBox(ctx context.Context, q readCallOf, box ident.BoxID) (r re
 	return r, err
 }
 
-// unsettled returns what another box must know to show what readers here have seen.
-func (s *Space) unsettled(recent bool) (index uint64, own [][]byte) {
+// ownView returns what another box must know to show what readers here have seen.
+func (s *Space) ownView(recent bool) (index uint64, own [][]byte) {
 	ws := s.out.Visible()
 	if recent {
 		s.mu.Lock()

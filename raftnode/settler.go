@@ -47,8 +47,8 @@ type awaited struct {
 	key   string
 }
 
-// settled tells those who wait for an entry; by the applier.
-func (s *settler) settled(r *replica, res entry.Result) {
+// applied tells those who wait for an entry; by the applier.
+func (s *settler) applied(r *replica, res entry.Result) {
 	what := awaited{r.Shard, res.Key}
 	s.mu.Lock()
 	waiting := s.waiting[what]
@@ -92,7 +92,7 @@ func (s *settler) settle(ctx context.Context, shard ident.ShardID, key string, e
 			return res, nil
 		}
 		if ctx.Err() != nil {
-			return entry.Result{}, s.unsettled(shard, err)
+			return entry.Result{}, s.whyNot(shard, err)
 		}
 		s.log.Debug("settle again", "shard", shard, "err", err)
 		if rep := s.replicas.get(shard); rep != nil {
@@ -108,9 +108,9 @@ func (s *settler) settle(ctx context.Context, shard ident.ShardID, key string, e
 	}
 }
 
-// unsettled says why an entry was not settled in time: where this box is a majority by
+// whyNot says why an entry was not settled in time: where this box is a majority by
 // itself, no house was missing.
-func (s *settler) unsettled(shard ident.ShardID, err error) error {
+func (s *settler) whyNot(shard ident.ShardID, err error) error {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		if m := rep.Members(); m.Majority(m.ReplicasOf(s.cfg.Box)) {
 			return fmt.Errorf("%w: %v", ErrLate, err) // what it wraps may blame houses

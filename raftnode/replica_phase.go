@@ -13,8 +13,8 @@ type phase string
 
 const (
 	opened    phase = ""          // its files are open; nothing drives it
-	stateless phase = "stateless" // its state is damaged: no group and no applier, until it has another (heal.go)
-	logless   phase = "logless"   // its votes are lost: no group and no applier, until it has a place (anew.go)
+	stateless phase = "stateless" // its state is damaged: no group and no applier, until it has another (healer.go)
+	logless   phase = "logless"   // its votes are lost: no group and no applier, until it has a place (healer_log.go)
 	running   phase = "running"   // it has a group, which takes part
 	stopped   phase = "stopped"   // it has a group, which takes part in nothing; failure says why
 	ending    phase = "ending"    // its group is gone; its applier does the last work
@@ -41,11 +41,11 @@ type standing string
 
 const (
 	placed   standing = ""         // it belongs there
-	offering standing = "offering" // most voters left the circle: it asks to begin an era (takeover.go)
-	unplaced standing = "unplaced" // the placement does not name it any more (counted.go)
+	offering standing = "offering" // most voters left the circle: it asks to begin an era (eras_takeover.go)
+	unplaced standing = "unplaced" // the placement does not name it any more (group_placed.go)
 	gone     standing = "gone"     // and neither does the membership, as another replica said
-	parted   standing = "parted"   // its state is not the leader's: it is silent until it has that one (part.go)
-	outgoing standing = "outgoing" // the shard goes on without it: it becomes a branch (aside.go)
+	parted   standing = "parted"   // its state is not the leader's: it is silent until it has that one (eras_part.go)
+	outgoing standing = "outgoing" // the shard goes on without it: it becomes a branch (eras_leave.go)
 )
 
 // Next lists where one step may lead.
@@ -60,7 +60,7 @@ func (s standing) Next() []standing {
 	}[s]
 }
 
-// intake is how far a snapshot has come to a group (snapshot.go).
+// intake is how far a snapshot has come to a group (group_snapshot.go).
 type intake string
 
 const (

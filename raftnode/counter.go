@@ -103,7 +103,7 @@ func (ct *counter) save() {
 
 // watchBehind ends the wait for a count that no box of the circle reaches any more.
 func (ct *counter) watchBehind(ctx context.Context) {
-	for pause(ctx, debtRetry) {
+	for pause(ctx, retrySlow) {
 		for _, rep := range ct.replicas.all() {
 			had, behind := rep.missed()
 			if !behind {

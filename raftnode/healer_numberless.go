@@ -24,7 +24,7 @@ func (h *healer) findCircle(ctx context.Context) {
 			return
 		}
 		h.log.Debug("records of the circle not to be had now", "err", err)
-		if !pause(ctx, debtRetry) {
+		if !pause(ctx, retrySlow) {
 			return
 		}
 	}

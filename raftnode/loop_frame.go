@@ -20,15 +20,15 @@ const (
 // frame is what one box sends another in one go: the raft messages of all their
 // common shards, and at most one beat.
 type frame struct {
-	Raft  []raftMessage `cbor:"1,keyasint,omitempty"`
-	Sleep []sleep       `cbor:"2,keyasint,omitempty"`
-	Beat  *beat         `cbor:"3,keyasint,omitempty"`
-	Wake  []wakeCall    `cbor:"4,keyasint,omitempty"`
-	Lost  []lostPart    `cbor:"5,keyasint,omitempty"`
-	Ask   []askWhole    `cbor:"6,keyasint,omitempty"`
-	Tell  []tellWhole   `cbor:"7,keyasint,omitempty"`
-	Count []askCounted  `cbor:"8,keyasint,omitempty"`
-	Gone  []tellGone    `cbor:"9,keyasint,omitempty"`
+	Raft  []raftMessage  `cbor:"1,keyasint,omitempty"`
+	Sleep []sleep        `cbor:"2,keyasint,omitempty"`
+	Beat  *beat          `cbor:"3,keyasint,omitempty"`
+	Wake  []wakeCall     `cbor:"4,keyasint,omitempty"`
+	Lost  []lostPart     `cbor:"5,keyasint,omitempty"`
+	Ask   []askComplete  `cbor:"6,keyasint,omitempty"`
+	Tell  []tellComplete `cbor:"7,keyasint,omitempty"`
+	Count []askCounted   `cbor:"8,keyasint,omitempty"`
+	Gone  []tellGone     `cbor:"9,keyasint,omitempty"`
 }
 
 // raftMessage is one message of a shard's raft group.
@@ -58,9 +58,9 @@ type lostPart struct {
 	From  ident.ReplicaID `cbor:"2,keyasint"`
 }
 
-// askWhole is a leader's question whether a replica has every chunk. A replica
-// of which that is not known counts as one that owes.
-type askWhole struct {
+// askComplete is a leader's question whether a replica has every chunk. A replica
+// of which that is not known counts as one that misses some.
+type askComplete struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
 
@@ -75,15 +75,15 @@ type stateSum struct {
 	Sum   uint64 `cbor:"2,keyasint"`
 }
 
-// tellWhole answers it, and comes unasked when it changes: every chunk of every
-// entry up to WholeTo is here.
-type tellWhole struct {
-	Shard   ident.ShardID   `cbor:"1,keyasint"`
-	From    ident.ReplicaID `cbor:"2,keyasint"`
-	WholeTo uint64          `cbor:"3,keyasint,omitempty"` // Applied when nothing is owed
-	Applied uint64          `cbor:"4,keyasint,omitempty"`
-	Busy    bool            `cbor:"5,keyasint,omitempty"` // a snapshot is on its way here, or being put in place
-	Sum     stateSum        `cbor:"6,keyasint,omitzero"`  // if it was asked for
+// tellComplete answers it, and comes unasked when it changes: every chunk of every
+// entry up to CompleteTo is here.
+type tellComplete struct {
+	Shard      ident.ShardID   `cbor:"1,keyasint"`
+	From       ident.ReplicaID `cbor:"2,keyasint"`
+	CompleteTo uint64          `cbor:"3,keyasint,omitempty"` // Applied when nothing is missing
+	Applied    uint64          `cbor:"4,keyasint,omitempty"`
+	Busy       bool            `cbor:"5,keyasint,omitempty"` // a snapshot is on its way here, or being put in place
+	Sum        stateSum        `cbor:"6,keyasint,omitzero"`  // if it was asked for
 }
 
 // askCounted is the question of a replica that the placement does not name any

@@ -7,7 +7,7 @@ import (
 	"redhen/raftnode/entry"
 )
 
-// A replica whose log ends before its count (forgot.go) is behind: it stands in no election, and votes only
+// A replica whose log ends before its count (counter.go) is behind: it stands in no election, and votes only
 // for a log that reaches the count. What was committed with its word is then in the log of every leader, as ever.
 
 // missed returns the count that the log here has yet to reach; false when there is none.
@@ -65,7 +65,7 @@ func (g *group) heedCount(from ident.BoxID) {
 // hearOtherNumber is told of a message for another replica. Where that was this box's before its card was put back,
 // a space hears of it from the circle; the circle's own shard has lost the log of that number.
 func (g *group) hearOtherNumber(id ident.ReplicaID) {
-	if g.shard != ident.CircleShard || id < g.id || g.rep.leadless() < 2*apartAfter && !g.mem.Alone(g.id) {
+	if g.shard != ident.CircleShard || id < g.id || g.rep.withoutLeader() < 2*apartAfter && !g.mem.Alone(g.id) {
 		return
 	}
 	if _, was := g.tallies.Forgotten(g.shard, id); was {

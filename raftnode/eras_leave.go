@@ -11,8 +11,8 @@ import (
 )
 
 // A space may go on in a new era while a replica of the old one goes on, too: it voted alone, and was only cut
-// off. When its box hears of the era, what it decided last may be known to nobody else. So its state is put aside as a
-// branch (branch.go), and what only that has goes into the journal first, so that readers here never miss it.
+// off. When its box hears of the era, what it decided last may be known to nobody else. So its state becomes a
+// branch (branches.go), and what only that has goes into the journal first, so that readers here never miss it.
 
 // isBefore reports whether the state here is of an earlier era. A replica that waits for its first state is of none.
 func (r *replica) isBefore(era uint64) bool {
@@ -20,7 +20,7 @@ func (r *replica) isBefore(era uint64) bool {
 	return len(m.Boxes) > 0 && m.Era < era
 }
 
-// leave puts the replica here aside as soon as a state of the new era is there to compare with; on the loop.
+// leave retires the replica here as soon as a state of the new era is there to compare with; on the loop.
 func (e *eras) leave(g *group) {
 	if g.standing == outgoing || g.standing == parted {
 		return
@@ -29,7 +29,7 @@ func (e *eras) leave(g *group) {
 	e.spawn(func(context.Context) {
 		life := g.rep.life // another replica in its place does as it must
 		for e.fetchLater(life, g.rep) != nil {
-			if !pause(life, debtRetry) {
+			if !pause(life, retrySlow) {
 				return
 			}
 		}
@@ -82,7 +82,7 @@ func (e *eras) leaveUnled(g *group) {
 	rep := g.rep
 	e.spawn(func(context.Context) {
 		for e.copies.fetch(rep.life, rep.Shard, e.circle.holders(rep.Shard), 0) != nil {
-			if !pause(rep.life, debtRetry) {
+			if !pause(rep.life, retrySlow) {
 				return
 			}
 		}

@@ -28,7 +28,7 @@ import (
 // Where one voted alone, or the membership was being changed, no single box can know so much. Then all must answer,
 // and whoever has most vouches; that may be the replica itself, which then goes on with what it has.
 
-// serviceVouch is the service by which a box whose log is lost asks what it may begin anew with.
+// serviceVouch is the service by which a box whose log is lost asks what it may go on with.
 const serviceVouch = "redhen/vouch/1"
 
 // vouchCall is asked by the box of a replica whose log is lost; with Most, of the one that
@@ -82,7 +82,7 @@ func (a *answers) hear(box ident.BoxID, r vouchReply) {
 	}
 }
 
-// findPlace asks the other boxes what a replica of this box may begin anew with.
+// findPlace asks the other boxes what a replica of this box may go on with.
 func (h *healer) findPlace(ctx context.Context, rep *replica) (recovery.Place, error) {
 	if rep.VotesAlone() {
 		if err := h.useReadable(rep); err != nil {
@@ -265,8 +265,8 @@ func (r *replica) copyEnd() (*ownSnapshot, error) {
 	}
 	s.ref.Name += "-end"
 	r.mu.Lock()
-	old := r.ended
-	r.ended = s
+	old := r.endCopy
+	r.endCopy = s
 	r.mu.Unlock()
 	if old != nil && old.path != s.path {
 		r.withdraw(old)
