@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -32,7 +33,7 @@ func strangers() map[string][]string {
 func fences() map[string][]string {
 	return map[string][]string{
 		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2ptest", "provision/pair", "provision/rendezvous", "raftnode/transport"},
-		"go.etcd.io/raft/":            {"raftnode", "raftnode/disk", "raftnode/entry", "raftnode/member", "raftnode/raftlog", "raftnode/recovery", "raftnode/transport", "raftnode/raftnodetest"},
+		"go.etcd.io/raft/":            {"raftnode", "raftnode/disk", "raftnode/disk/", "raftnode/entry", "raftnode/member", "raftnode/raftlog", "raftnode/recovery", "raftnode/transport", "raftnode/raftnodetest"},
 		"go.etcd.io/bbolt":            {"raftnode/kv", "raftnode/journal"},
 		"github.com/mdlayher/":        {"board", "board/", "images/wifilab/street"},
 		"github.com/vishvananda/":     {"board", "board/"},
@@ -65,6 +66,55 @@ func TestLayersGoOneWay(t *testing.T) {
 			}
 		}
 	})
+}
+
+// rooms lists the packages of raftnode. Each imports only those before it; their tests are free.
+func rooms() []string {
+	return strings.Fields(`vfs uptime transport kv raftlog chunk manifest placement member catalog directory entry
+		journal outbox disk recovery peer exchange tally scrub garbage . raftnodetest`)
+}
+
+// roomOf returns the place of a package among the rooms: -1 for an unknown one, and false outside raftnode.
+func roomOf(pkg string) (int, bool) {
+	parts := append(strings.Split(pkg, "/"), ".")
+	return slices.Index(rooms(), parts[1]), parts[0] == "raftnode"
+}
+
+func TestRoomsGoOneWay(t *testing.T) {
+	walk(t, func(pkg, path string, f *ast.File) {
+		own, inside := roomOf(pkg)
+		if !inside || strings.HasSuffix(path, "_test.go") {
+			return
+		}
+		if own < 0 {
+			t.Errorf("%s: %q is no room", path, pkg)
+		}
+		for _, spec := range f.Imports {
+			if other, inside := roomOf(strings.TrimPrefix(strings.Trim(spec.Path.Value, `"`), "redhen/")); inside && other > own {
+				t.Errorf("%s imports %s: rooms go one way", path, spec.Path.Value)
+			}
+		}
+	})
+}
+
+// Work belongs to the parts of a Node, which do not know it.
+func TestTheNodeStaysLight(t *testing.T) {
+	uses := 0
+	walk(t, func(pkg, path string, f *ast.File) {
+		if pkg != "raftnode" || strings.HasSuffix(path, "_test.go") {
+			return
+		}
+		for n := range ast.Preorder(f) {
+			if star, ok := n.(*ast.StarExpr); ok && types.ExprString(star) == "*Node" {
+				if uses++; filepath.Base(path) != "api.go" && filepath.Base(path) != "node.go" {
+					t.Errorf("%s knows the Node", path)
+				}
+			}
+		}
+	})
+	if uses == 0 || uses > 80 {
+		t.Errorf("%d methods and functions have a *Node; want 80 at most", uses)
+	}
 }
 
 func mayImport(pkg, imported string) bool {

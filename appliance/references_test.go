@@ -23,9 +23,7 @@ func TestWhatIsNamedExists(t *testing.T) {
 	paths, texts := prose(t)
 	for from, text := range texts {
 		missing := func(name string) {
-			if !strings.Contains(from+" "+name, "raftnode/") { // TODO: raftnode, too
-				t.Errorf("%s names %s, which is not there", from, name)
-			}
+			t.Errorf("%s names %s, which is not there", from, name)
 		}
 		for _, name := range namedFile.FindAllString(text, -1) {
 			if !strings.ContainsAny(name, "*:") && !resolves(paths, from, name) {

@@ -5,6 +5,8 @@
 // One goroutine, Run's loop, owns all raft groups. Everything else hands it work
 // by mail: the raft log when a batch is on disk, appliers when entries are in the
 // state, the network when a frame arrives. The loop never waits for any of them.
+//
+// WORDS.md has the words, and DESIGN.md says where things are.
 package raftnode
 
 import (

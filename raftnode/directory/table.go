@@ -24,6 +24,9 @@ const (
 	tableDiary        = 0x4a // number → Entry
 	tableCommands     = 0x4b // command ID → remembered
 	tableOrder        = 0x4c // number → command ID
+	tableSealed       = 0x58 // name → Sealed
+	tableLeases       = 0x59 // name → Lease
+	tableTally        = 0x5a // sealedTally
 
 	// From level 2 on.
 	tableNextKeys   = 0x57 // account ID → NextKey

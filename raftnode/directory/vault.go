@@ -70,12 +70,6 @@ type sealedTally struct {
 	Leases int   `cbor:"3,keyasint,omitempty"`
 }
 
-const (
-	tableSealed = 0x58 // name → Sealed
-	tableLeases = 0x59 // name → Lease
-	tableTally  = 0x5a // sealedTally
-)
-
 func sealedKey(name string) []byte { return textKey(tableSealed, name) }
 func leaseKey(name string) []byte  { return textKey(tableLeases, name) }
 

@@ -13,7 +13,7 @@ import (
 // pageSize is fixed, so that a file may move between boxes with other page sizes.
 const pageSize = 4096
 
-// The file format of bbolt 1.5 (internal/common: page.go, meta.go, bucket.go), as
+// The file format of bbolt 1.5 (pages, meta pages and buckets of its package internal/common), as
 // far as verify needs it. All boxes are little-endian.
 const (
 	metaMagic   = 0xED0CDAED

@@ -1,0 +1,54 @@
+package disk_test
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"redhen/provision/statedir"
+	"redhen/raftnode/disk"
+	"redhen/raftnode/disk/disktest"
+)
+
+func TestWhatOpenFinds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		before func(*disk.Folder, *disk.Replica) error
+		want   disk.Condition
+	}{
+		"all is well":      {func(*disk.Folder, *disk.Replica) error { return nil }, disk.Condition{}},
+		"no log":           {func(f *disk.Folder, r *disk.Replica) error { return f.ForgetLog(r.Shard) }, disk.Condition{Logless: true}},
+		"a log once lost":  {func(_ *disk.Folder, r *disk.Replica) error { return r.NoteLost() }, disk.Condition{Logless: true}},
+		"no state":         {func(_ *disk.Folder, r *disk.Replica) error { return os.Remove(r.Path) }, disk.Condition{Restored: true}},
+		"nor a second one": {func(_ *disk.Folder, r *disk.Replica) error { return r.Remove() }, disk.Condition{Stateless: true}},
+	} {
+		f := disktest.Folder(t)
+		r := disktest.Begun(t, f)
+		if err := errors.Join(r.State.KeepSecond(func(int64) bool { return true }), r.State.Close(), tt.before(f, r)); err != nil {
+			t.Fatal(err)
+		}
+		r, got, err := f.Open(r.Shard, r.ID, nil)
+		if err != nil || got != tt.want {
+			t.Fatalf("%s: %+v, %v; want %+v", name, got, err, tt.want)
+		}
+		r.State.Close()
+	}
+}
+
+func TestALostReplicaVotesOnlyUnderItsNewNumber(t *testing.T) {
+	for done, all := 0, 0; done <= all; done++ {
+		f := disktest.Folder(t)
+		r := disktest.Begun(t, f)
+		steps := r.Renumber(9, 0)
+		all = len(steps)
+		err := errors.Join(r.NoteLost(), disk.InOrder(steps[:done]), r.State.Close())
+		found, _ := f.Find(statedir.DotDB)
+		if err != nil || len(found) != 1 {
+			t.Fatalf("after %d steps: %d states, %v", done, len(found), err)
+		}
+		r, got, err := f.Open(r.Shard, found[0].ID, nil)
+		if err != nil || got.Logless != (r.ID == 1) || r.Applied() != 1 || done == all && (r.ID != 9 || f.Used(r.Shard) != 9) {
+			t.Fatalf("after %d steps: replica %d, %+v, %v", done, found[0].ID, got, err)
+		}
+		r.State.Close()
+	}
+}

@@ -1,0 +1,39 @@
+package raftnode
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// steps lists all that can be reached from the zero value, which the pictures call first.
+func steps[S interface {
+	~string
+	Next() []S
+}](first S) (all []string) {
+	for i, seen := 0, []S{""}; i < len(seen); i++ {
+		for _, to := range seen[i].Next() {
+			all = append(all, fmt.Sprintf("%s --> %s", cmp.Or(seen[i], first), cmp.Or(to, first)))
+			if !slices.Contains(seen, to) {
+				seen = append(seen, to)
+			}
+		}
+	}
+	return all
+}
+
+func TestThePicturesHaveEveryStep(t *testing.T) {
+	words, err := os.ReadFile("WORDS.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, want := regexp.MustCompile(`\w+ --> \w+`).FindAllString(string(words), -1), append(steps[phase]("opened"), steps[standing]("placed")...)
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Errorf("WORDS.md has %q, the code %q", got, want)
+	}
+}
