@@ -190,7 +190,7 @@ func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ide
 	if _, err := n.copies.fetchInto(ctx, from, stateCall{Shard: shard}, p.State); err != nil {
 		return 0, err
 	}
-	return n.interrupt(ctx, rep, n.recovery.SideSteps(rep.Replica, p), steps)
+	return n.interrupt(ctx, rep, n.recovery.PartedSteps(rep.Replica, p), steps)
 }
 
 // interrupt ends a replica, which gets no further than so many of the steps until the box ends.

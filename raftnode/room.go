@@ -111,7 +111,7 @@ func (rm *room) make(ctx context.Context, author ident.AccountID, want need) (we
 // noRoom is the error of a full disk on which none could be made.
 func (rm *room) noRoom(full, why error) error { return fmt.Errorf("%w: %w", full, rm.whyNoRoom(why)) }
 
-// whyNoRoom turns an error of makeRoom into what people can do something about.
+// whyNoRoom turns an error of make into what people can do something about.
 func (rm *room) whyNoRoom(err error) error {
 	switch {
 	case rm.circle.Level() < 2:

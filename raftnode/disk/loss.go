@@ -68,7 +68,7 @@ func (p *partial) repair(tx kv.Writer) error {
 	} else if p.lost, err = r.folder.Applier.Directory.Repair(tx, max(p.from.Index, 1), r.folder.Box, nil); err != nil {
 		return err
 	}
-	first, _ := r.Log.FirstIndex() // entriesFrom tells of a log that does not answer
+	first, _ := r.Log.FirstIndex() // Entries tells of a log that does not answer
 	if err := r.Entries(max(first, p.from.Index+1), func(e *pb.Entry) error { return p.apply(tx, &m, e) }); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type opening struct {
 }
 
 // Open opens a replica, or makes an empty one. It restores a damaged state, and finishes what a power cut has left half done.
-// Pooled are the damaged files of all other holders, to restore from, too; nil unless all of them wait for this box.
+// Pooled is nil unless no box has a good state of the shard. Then it is the damaged files of all others, which are read, too.
 func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, pooled []string) (*Replica, Condition, error) {
 	r := &opening{Replica: f.Replica(shard, id), pooled: pooled}
 	r.Log = f.Log.Shard(shard)

@@ -51,7 +51,7 @@ func Decode(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// WriteOf returns the write of an entry. One that cannot be read is for the applier to judge.
+// WriteOf returns the write of an entry. It is false for any other entry, also for one that cannot be read.
 func WriteOf(e *pb.Entry) (catalog.Write, bool) {
 	body, err := Decode(e.GetData())
 	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != Write {

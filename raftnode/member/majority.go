@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// Most reports whether the ids are a majority of the voters.
+// Most is Set.Majority for any list of voters, such as those of a change that is only planned.
 func Most(voters, ids []ident.ReplicaID) bool {
 	n := 0
 	for _, v := range voters {

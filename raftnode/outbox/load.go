@@ -22,15 +22,15 @@ type Damaged struct {
 	Lost  []string // see journal.Remains
 }
 
-// Load has the writes of earlier runs wait again, each in the outbox that of returns for its space.
-func Load(c Config, of func(ident.ShardID) *Outbox) (damaged []Damaged, _ error) {
+// Load has the writes of earlier runs wait again, each in the outbox of its space.
+func Load(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []Damaged, _ error) {
 	err := c.FS.MkdirAll(c.journalDir())
 	ids, err2 := c.journalsThere()
 	if err := errors.Join(err, err2); err != nil {
 		return nil, fmt.Errorf("open journals: %w", err)
 	}
 	for _, id := range ids {
-		if err := of(id).load(); err != nil {
+		if err := outboxOf(id).load(); err != nil {
 			return nil, fmt.Errorf("journal of space %s: %w", id, err)
 		}
 	}
@@ -41,7 +41,7 @@ func Load(c Config, of func(ident.ShardID) *Outbox) (damaged []Damaged, _ error)
 	for _, name := range names {
 		base, _, isDamaged := strings.Cut(name, damagedMark)
 		if id, err := ident.ParseShardID(base); isDamaged && err == nil {
-			damaged = append(damaged, of(id).salvage(name))
+			damaged = append(damaged, outboxOf(id).salvage(name))
 		}
 	}
 	return damaged, nil

@@ -64,8 +64,8 @@ type Outbox struct {
 // New returns an empty outbox. Load gives it what earlier runs have left.
 func New(cfg Config, space Space) *Outbox { return &Outbox{cfg: cfg, space: space} }
 
-// Accept gives a write its ID, its time, and its place behind those that it builds on. Of
-// one that insists nobody is answered with yes before it is decided.
+// Accept gives a write its ID, its time, and its place behind those that it builds on. A write insists
+// if one house is not enough for its caller: it is never promised.
 func (o *Outbox) Accept(w catalog.Write, level, era uint64, insists bool) (*Write, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

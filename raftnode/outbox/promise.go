@@ -49,7 +49,7 @@ func (p *Write) Promise() bool {
 }
 
 // Decide reports whether an outcome is the last word on the write, and then notes it. A refusal is not, for one that
-// was promised while it stood in a log already: offered again, it is brought into sight.
+// was promised while it stood in a log already: offered again with its promise, it is put beside its rival.
 func (p *Write) Decide(status catalog.Status) bool {
 	level := p.o.space.Level()
 	p.o.mu.Lock()

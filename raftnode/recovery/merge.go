@@ -30,7 +30,8 @@ type mergeNote struct {
 
 const maxMergeNote = 1 << 10 // bytes
 
-// NoteMerge has the next Start merge: the replica old of the circle's shard gives way to the peer copy, under a new number.
+// NoteMerge has the next Start merge: all states become branches, and the peer copy of the directory
+// follows the replica old, under the number id.
 func (b Box) NoteMerge(old, id ident.ReplicaID) error {
 	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{old, id}))
 }

@@ -1,6 +1,7 @@
 // Package recovery is the steps on replicas that no raft group drives: at a start, and while one ends. They begin an era,
 // give a replica another number, make a state a branch, and put what only that has into the outbox. Each can be done
-// again after a power cut. When to take them, and whom to ask first, is for package recovery to say.
+// again after a power cut. When to take them, and whom to ask first, is for package raftnode to say.
+// DESIGN.md has a table of what happened, and which steps follow.
 package recovery
 
 import (
@@ -19,14 +20,14 @@ import (
 	"redhen/raftnode/outbox"
 )
 
-// Box is what the steps work on.
+// Box is what the steps need of this box: its replicas, its outboxes, and its chunks.
 type Box struct {
 	*disk.Folder
 	Outbox   func(ident.ShardID) *outbox.Outbox
 	HasBytes func(*manifest.Content) bool
 	// Send gets the writes that were put into an outbox, except during Start.
 	Send func(ident.ShardID, []*outbox.Write)
-	// Branched is told of the file of a branch that SideSteps has made.
+	// Branched is told of the file of a branch that PartedSteps has made.
 	Branched func(path string) error
 }
 

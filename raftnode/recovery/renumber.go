@@ -23,9 +23,9 @@ func (b Box) RenumberSteps(r *disk.Replica, p Place) (steps []func() error) {
 	return append(steps, r.Renumber(p.ID, p.Term)...)
 }
 
-// SideSteps make a branch of a replica whose state has parted, and go on with the peer copy. A power cut before
+// PartedSteps make a branch of a replica whose state has parted, and go on with the peer copy. A power cut before
 // the note leaves the replica as it was, one after it without its log.
-func (b Box) SideSteps(rep *disk.Replica, p Place) []func() error {
+func (b Box) PartedSteps(rep *disk.Replica, p Place) []func() error {
 	return append([]func() error{func() error { return b.branchOff(rep) }, rep.NoteLost}, b.RenumberSteps(rep, p)...)
 }
 
@@ -47,8 +47,8 @@ func (b Box) branchOff(rep *disk.Replica) error {
 	return b.Branched(path)
 }
 
-// RejoinSteps put the others' records in the place of those here, under a new number. After a power cut between two of
-// them the box comes home again.
+// RejoinSteps are for a box without which its circle went on. Its directory becomes a branch, and the peer copy
+// follows it, under a new number. After a power cut between two steps, the box asks to be let in once more.
 func (b Box) RejoinSteps(rep *disk.Replica, id ident.ReplicaID) []func() error {
 	p := Place{ID: id, State: b.ShardPath(rep.Shard, statedir.DotTheirs)}
 	return append([]func() error{
