@@ -219,7 +219,7 @@ func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.
 	return n.eras.MergeInto(ctx, id, boxes)
 }
 
-// Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them.
+// Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them; nil ends that.
 func (n *Node) Meet(ahead *roster.State) {
 	n.peers.Meet(ahead)
 	n.on.circleNews()

@@ -1,15 +1,17 @@
 // Package reminder tells a box of friends that it has forgotten. Its card is a copy from before they met, so it takes
 // them for strangers and lets them in only while an invitation of its own is out. Then they show it the circle's chain
 // of signed changes. It answers nothing; if the chain goes on from its own, it meets them again, and the rest heals
-// as with any old card.
+// as with any old card. A box that hears any friend does not listen.
 package reminder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"redhen/provision/ident"
@@ -39,16 +41,21 @@ type page struct {
 type Config struct {
 	Host   *p2p.Host
 	Node   *raftnode.Node
-	Ahead  func(*roster.State) // told of a verified roster that the directory here will have
+	Ahead  func(*roster.State) // told of a verified roster that the directory here will have; nil: of none
 	Logger *slog.Logger
 }
 
 // Reminder is one box's part in it, on either side.
-type Reminder struct{ cfg Config }
+type Reminder struct {
+	cfg Config
+
+	mu    sync.Mutex
+	shown *roster.State // the longest chain that it was shown; nil once its own has caught up
+}
 
 // New returns a Reminder that listens at once, and reminds others while Run runs.
 func New(cfg Config) *Reminder {
-	r := &Reminder{cfg}
+	r := &Reminder{cfg: cfg}
 	cfg.Host.Handle(protocol, p2p.Anyone, r.listen)
 	return r
 }
@@ -63,6 +70,7 @@ func (r *Reminder) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
+		r.catchUp()
 		for _, l := range r.cfg.Host.Links() {
 			if l.State == p2p.None || l.Ignored < every {
 				continue
@@ -119,22 +127,57 @@ func writeChain(w io.Writer, whole *roster.State, chain []roster.Change) error {
 
 func (r *Reminder) listen(_ context.Context, from ident.BoxID, s p2p.Stream) {
 	defer s.Reset()
-	var mine *roster.State
+	mine := r.roster()
+	if mine == nil || r.hearsAnyOf(mine) || s.SetDeadline(time.Now().Add(callFor)) != nil {
+		return
+	}
+	theirs, err := readChain(s, mine)
+	if err != nil || !theirs.Active(from) || !theirs.Active(r.cfg.Host.Self()) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	known := cmp.Or(r.shown, mine)
+	if _, was := known.Box(from); !was && extends(theirs, known) { // a member needs no reminder, and one that is known to be out has no say
+		r.cfg.Logger.Warn("reminded of a friend that the card does not know", "box", from.Short())
+		r.believe(theirs)
+	}
+}
+
+// hearsAnyOf reports whether a member answers. Then all news come through the circle.
+func (r *Reminder) hearsAnyOf(mine *roster.State) bool {
+	return slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.RTT > 0 && mine.Active(l.Box) })
+}
+
+// catchUp forgets what was shown once the directory has as much, or has gone another way.
+func (r *Reminder) catchUp() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.shown == nil {
+		return
+	}
+	if mine := r.roster(); mine != nil && !extends(r.shown, mine) {
+		r.believe(nil)
+	}
+}
+
+// believe is called with mu held.
+func (r *Reminder) believe(shown *roster.State) {
+	r.shown = shown
+	r.cfg.Ahead(shown)
+	r.cfg.Node.Meet(shown)
+}
+
+func extends(longer, known *roster.State) bool {
+	return longer.Len() > known.Len() && roster.Common(longer, known) == known.Len()
+}
+
+func (r *Reminder) roster() (mine *roster.State) {
 	_ = r.cfg.Node.Directory(func(v directory.View) error { // without a circle there is none
 		mine = v.Roster()
 		return nil
 	})
-	if mine == nil || s.SetDeadline(time.Now().Add(callFor)) != nil {
-		return
-	}
-	if _, known := mine.Box(from); known {
-		return // a member needs no reminder, and one that is out has no say
-	}
-	if theirs, err := readChain(s, mine); err == nil && theirs.Active(from) && theirs.Active(r.cfg.Host.Self()) {
-		r.cfg.Logger.Warn("reminded of a friend that the card does not know", "box", from.Short())
-		r.cfg.Ahead(theirs)
-		r.cfg.Node.Meet(theirs)
-	}
+	return mine
 }
 
 // readChain verifies what a chain has behind the known one.

@@ -53,6 +53,15 @@ func TestOnlyAChainThatGoesOnIsBelieved(t *testing.T) {
 	}
 }
 
+// A box that was put out later shows a chain that ends before that.
+func TestNoShorterOrOtherChainTakesThePlaceOfOne(t *testing.T) {
+	chain := chainOf(2)
+	short, long, other := must(roster.Replay(chain[:2])), must(roster.Replay(chain)), must(roster.Replay(chainOf(3)))
+	if !extends(long, short) || extends(short, long) || extends(long, long) || extends(other, long) {
+		t.Error("only a longer chain with the same beginning extends one")
+	}
+}
+
 func FuzzReadChain(f *testing.F) {
 	chain := chainOf(2)
 	known, whole := must(roster.Replay(chain[:1])), must(roster.Replay(chain))
