@@ -234,5 +234,5 @@ func (c *circle) Others() []ident.BoxID { return c.peers.Others() }
 // Apart is Node.Apart.
 func (c *circle) Apart() bool {
 	rep := c.replicas.get(ident.CircleShard)
-	return rep != nil && (rep.expelled() || rep.apart() || errors.Is(rep.failure(), ErrLogLost))
+	return rep != nil && (rep.expelled() || rep.apart() || rep.lacksLog())
 }

@@ -51,11 +51,11 @@ func (c *copies) serve(ctx context.Context, from ident.BoxID, q stateCall) (r st
 	case rep == nil:
 	case q.Left && c.circle.mayHold(rep, from):
 		r = rep.offerLeft()
-	case q.Log && rep.in() == logless:
+	case q.Log && rep.lacksLog():
 		r.End = rep.StateEnd()
 	case q.Log:
 		r.Have, r.End = rep.failure() == nil && !rep.behind(), rep.LogEnd()
-	case rep.failure() != nil || rep.Applied() < max(q.AtLeast, 1):
+	case rep.failure() != nil || rep.in() == ending || rep.Applied() < max(q.AtLeast, 1):
 	case !c.circle.mayHold(rep, from):
 		c.log.Warn("call refused", "service", serviceState, "box", from.Short(), "shard", q.Shard, "err", "holds no replica")
 	default:

@@ -34,7 +34,7 @@ func (e *eras) mayRejoin(id ident.ReplicaID) (there bool, err error) {
 		return true, nil
 	case id <= e.folder.Used(rep.Shard):
 		return false, fmt.Errorf("replica %d: that number was used here", id)
-	case rep.VotesAlone() && !errors.Is(rep.failure(), ErrLogLost):
+	case rep.VotesAlone() && !rep.lacksLog():
 		return false, ErrDecides
 	}
 	return false, nil

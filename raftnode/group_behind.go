@@ -7,7 +7,7 @@ import (
 	"redhen/raftnode/entry"
 )
 
-// A replica whose log ends before its count (counter.go) is behind: it stands in no election, and votes only
+// A replica whose log ends before its count (package tally) is behind: it stands in no election, and votes only
 // for a log that reaches the count. What was committed with its word is then in the log of every leader, as ever.
 
 // missed returns the count that the log here has yet to reach; false when there is none.

@@ -63,7 +63,7 @@ func (h *healer) seeNewest(ctx context.Context, shard ident.ShardID) error {
 
 // moveIn starts a replica in its new place; on the loop.
 func (h *healer) moveIn(rep *replica, p recovery.Place) {
-	h.lifecycle.end(rep, exit{as: p.ID, steps: func() error {
+	h.lifecycle.end(rep, exit{as: p.ID, retryAfter: restoreRetry, steps: func() error {
 		err := disk.InOrder(h.recovery.RenumberSteps(rep.Replica, p))
 		if err == nil {
 			h.hasPlace(rep, p)

@@ -156,9 +156,9 @@ func (h *healer) serveVouch(ctx context.Context, from ident.BoxID, q vouchCall) 
 	switch {
 	case rep == nil:
 		return vouchReply{}, nil
-	case errors.Is(rep.failure(), ErrLogLost):
+	case rep.lacksLog():
 		return vouchReply{Stand: standLost, End: rep.StateEnd()}, nil
-	case rep.failure() != nil:
+	case rep.failure() != nil || rep.in() == ending:
 		return vouchReply{Stand: standCannot}, nil
 	}
 	r, err := ask(ctx, rep.work, func() (vouchReply, error) { return rep.judge(from, q), nil })

@@ -37,7 +37,7 @@ type exit struct {
 	fatal      bool          // the box stops instead, and its next start goes on
 }
 
-var errEnding = errors.New("the replica is ending already")
+var errEnding = errors.New("the replica never began, or is ending already")
 
 // errUnhealed marks the trouble of a step that is tried again: the disk may be full.
 var errUnhealed = errors.New("not healed yet")
@@ -48,7 +48,7 @@ func (lc *lifecycle) end(rep *replica, e exit) {
 		e.then = func(error) {}
 	}
 	switch phase := rep.in(); {
-	case phase == ending || phase == ended:
+	case phase == opened || phase == ending || phase == ended:
 		e.then(errEnding)
 		return
 	case phase.waits():
@@ -85,7 +85,7 @@ func (lc *lifecycle) lastSteps(rep *replica, e exit) {
 		if disk.Exists(rep.Path) {
 			next = rep.ID
 		}
-		if pause(rep.life, cmp.Or(e.retryAfter, retrySlow)) { // readers here miss nothing meanwhile
+		if pause(rep.life, cmp.Or(e.retryAfter, retrySlow)) { // readers go on meanwhile, unless a step has closed the state
 			lc.succeed(rep, next, func(error) {})
 		}
 	case e.fate == retired:

@@ -51,7 +51,7 @@ type replica struct {
 	trimmed     atomic.Bool // nothing was removed for good since the state gave its room back
 	untrimmable atomic.Bool // it could not
 
-	readable bool // of whoever looks for that place: what can be read of the lost log was used
+	readable bool // the healer's: what can be read of the lost log was used
 
 	shownTail struct { // what undecided returned last
 		sync.Mutex

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -110,3 +111,6 @@ func (r *replica) enter(p phase) {
 		r.end()
 	}
 }
+
+// lacksLog reports whether the log is lost. That holds while the replica ends, too, which may take long on a full disk.
+func (r *replica) lacksLog() bool { return errors.Is(r.failure(), ErrLogLost) }

@@ -99,7 +99,7 @@ func (s *Space) above(rep *replica) []catalog.Write {
 	if !rep.apart() {
 		tail = rep.stillShown
 	}
-	if rep.in() == logless {
+	if rep.lacksLog() {
 		tail = rep.readableTail
 	}
 	if tail := tail(); len(tail) > 0 {

@@ -204,7 +204,7 @@ func (s *Space) askAny(ctx context.Context, q readCall, err error) (readReply, e
 	if rep := s.makeshift(); rep != nil && !errors.Is(err, errBehind) {
 		return s.answerHere(rep, q)
 	}
-	if rep := s.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrApart) && (rep.in().waits() || errors.Is(rep.failure(), kv.ErrDamaged)) {
+	if rep := s.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrApart) && (rep.lacksLog() || errors.Is(rep.failure(), ErrStateDamaged) || errors.Is(rep.failure(), kv.ErrDamaged)) {
 		return readReply{}, ErrStateDamaged // no other house is to blame
 	}
 	if !errors.Is(err, errBehind) || ctx.Err() != nil {

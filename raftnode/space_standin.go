@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"errors"
 	"slices"
 
 	"redhen/raftnode/catalog"
@@ -26,7 +25,7 @@ func (s *Space) makeshift() *replica {
 	case rep == nil:
 	case rep.standIn != nil:
 		return rep.standIn
-	case errors.Is(rep.failure(), ErrLogLost) && rep.Applied() > 0:
+	case rep.lacksLog() && rep.Applied() > 0:
 		return rep
 	}
 	return nil

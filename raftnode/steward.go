@@ -136,8 +136,8 @@ func (sw *steward) useCounted(placements map[ident.ShardID]directory.Placement) 
 		}
 	}
 	rep := sw.replicas.get(ident.CircleShard)
-	if last, err := rep.Log.LastIndex(); err != nil || rep.Applied() < last {
-		return err // its log may tell of more
+	if last, err := rep.Log.LastIndex(); err != nil || rep.Applied() < last || rep.standIn != nil || rep.in() == ending {
+		return err // its log, or the state that follows, may tell of more
 	}
 	return onefile.Remove(sw.folder.Path(statedir.Numberless))
 }

@@ -118,7 +118,7 @@ func (o *Outbox) Import(ws []catalog.Write) (added []*Write, _ error) {
 	return added, nil
 }
 
-// Adopt takes up writes that were found in the raft log, unless they wait already. Readers see those
+// Adopt takes up writes that were found in the raft log or a damaged journal, unless they wait already. Readers see those
 // that are shown, since somebody may have been told that they are kept; of the others nothing is promised.
 func (o *Outbox) Adopt(ws []catalog.Write, shown bool) (added []*Write) {
 	o.mu.Lock()

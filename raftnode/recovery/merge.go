@@ -90,8 +90,8 @@ func neverBegan(path string) bool {
 	return state.Close() == nil && index == 0
 }
 
-// finishState brings a state to the end of its log. One that is damaged stays as it is, and is told of later:
-// the box must start all the same.
+// finishState brings a state to the end of its log. One that is damaged stays as it is, and is told of later.
+// Only where the journal cannot take what its log has does the start fail, since that log is about to go.
 func (b Box) finishState(r *disk.Replica) error {
 	err := loadLast(r)
 	if errors.Is(err, kv.ErrDamaged) {
