@@ -76,7 +76,9 @@ func newBase(cfg Config) (b *base, err error) {
 	b.tallies = tally.New(b.boot)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circle, b.contents = &circle{base: b, news: make(chan struct{})}, &contents{b}
-	b.health = &health{log: b.log, troubles: map[ident.ShardID]error{}, mends: map[ident.ShardID]mends{}}
+	b.health = &health{
+		log: b.log, troubles: map[ident.ShardID]error{}, mends: map[ident.ShardID]mends{}, branches: map[ident.ShardID]entry.Position{},
+	}
 	b.folder = &disk.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: b.circle, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{Directory: &b.machine, HouseOf: b.peers.HouseOf},

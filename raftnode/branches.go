@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
+	"redhen/raftnode/entry"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
@@ -83,6 +84,8 @@ func (bs *branches) open(path string) error {
 	if err != nil {
 		return err
 	}
+	index, term := state.Applied()
+	bs.health.branched(shard, entry.Position{Term: term, Index: index})
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.list = append(bs.list, &branch{shard: shard, id: id, path: path, state: state})

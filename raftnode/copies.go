@@ -40,9 +40,13 @@ type stateReply struct {
 	Placement directory.Placement `cbor:"4,keyasint"`
 	End       entry.Position      `cbor:"5,keyasint"`
 	Left      []snapshotRef       `cbor:"6,keyasint,omitempty"`
+	Branch    entry.Position      `cbor:"7,keyasint,omitzero"` // with Log, from level 2 on: how far a branch there goes, or went
 }
 
 func (c *copies) serve(ctx context.Context, from ident.BoxID, q stateCall) (r stateReply, _ error) {
+	if q.Log && c.tallies.On() {
+		r.Branch = c.health.branchEnd(q.Shard)
+	}
 	switch rep := c.replicas.get(q.Shard); {
 	case q.Placement:
 		if records := c.replicas.get(ident.CircleShard); records != nil && records.standIn == nil {

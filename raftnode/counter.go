@@ -117,8 +117,8 @@ func (ct *counter) watchBehind(ctx context.Context) {
 	}
 }
 
-// whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: one that waits
-// to be healed has as much, and may be waiting for a leader itself.
+// whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: a branch
+// has as much, or a replica that waits to be healed, perhaps for a leader.
 func (ct *counter) whoReaches(ctx context.Context, rep *replica, had entry.Position) (mayLead, kept bool) {
 	holders, m := ct.circle.whomToAsk(rep.Shard), rep.Members()
 	for _, box := range ct.peers.Others() {
@@ -130,7 +130,7 @@ func (ct *counter) whoReaches(ctx context.Context, rep *replica, had entry.Posit
 		if err != nil || reaches && r.Have {
 			return true, true
 		}
-		kept = kept || reaches
+		kept = kept || reaches || r.Branch.Reaches(had)
 	}
 	return false, kept
 }

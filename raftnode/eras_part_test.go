@@ -115,6 +115,30 @@ func TestWhatAnOldCardPartedComesHome(t *testing.T) {
 	}
 }
 
+// Both sides have led one term, so no log reaches the count any more once the longer one is a branch.
+func TestWhatABranchHasIsNotToldAsLost(t *testing.T) {
+	withCards(t, "one term", func(s *cards) {
+		s.c.Crash()
+		s.b.Crash()
+		putBack, err := s.b.CopyCard()
+		allWell(s.T, err)
+		s.a.Crash()
+		s.on(s.a, s.b)
+		s.write(s.Box(s.Named(shardAt(s.T, s.ctx, s.a, s.space).Leader)), 30, 2)
+		time.Sleep(5 * time.Second)
+		s.b.Crash()
+		s.a.Stop()
+		allWell(s.T, putBack())
+		s.on(s.b, s.c)
+		s.write(s.c, 2, 2)
+		s.on(s.a)
+		s.whole()
+		if got := shardAt(s.T, s.ctx, s.b, s.space).Card; !got.Forgot || got.Nowhere {
+			s.Errorf("%+v", got)
+		}
+	})
+}
+
 // part leaves a off with files that only it has, and the others on with some of their own.
 func (s *cards) part(atA, atOthers int) {
 	s.c.Stop()

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/entry"
 )
 
 // health is what has gone wrong at this box since its start, and what was made good.
@@ -17,6 +18,7 @@ type health struct {
 	mu       sync.Mutex // guards what follows
 	troubles map[ident.ShardID]error
 	mends    map[ident.ShardID]mends
+	branches map[ident.ShardID]entry.Position // the furthest end of any, also of those that are home
 	damaged  []DamagedJournal
 }
 
@@ -89,6 +91,21 @@ func (h *health) givenUp(d DamagedJournal) {
 }
 
 func (d DamagedJournal) sameFile(o DamagedJournal) bool { return d.File == o.File }
+
+// branched notes where a branch ends.
+func (h *health) branched(shard ident.ShardID, end entry.Position) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if end.Reaches(h.branches[shard]) {
+		h.branches[shard] = end
+	}
+}
+
+func (h *health) branchEnd(shard ident.ShardID) entry.Position {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.branches[shard]
+}
 
 // report returns copies of all that is known.
 func (h *health) report() (map[ident.ShardID]error, map[ident.ShardID]mends, []DamagedJournal) {
