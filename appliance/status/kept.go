@@ -157,6 +157,14 @@ func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
 	return r.everything(w, keeper)
 }
 
+// Broken returns the paths of the lost files in the space of a name, for those who may read it.
+func (r Report) Broken(name string) []string {
+	if i := slices.IndexFunc(r.kept, func(k keptSpace) bool { return k.name == name }); i >= 0 {
+		return r.kept[i].broken
+	}
+	return nil
+}
+
 // everything is the calm line about everybody's files: that about whoever's are kept worst.
 func (r Report) everything(w *words.Words, keeper bool) Calm {
 	all, worst, at := w.Say("calm.everything"), Calm{}, -1

@@ -3,6 +3,7 @@ package files
 import (
 	"html/template"
 	"slices"
+	"strings"
 
 	"redhen/appliance/status"
 	"redhen/appliance/web/drawing"
@@ -31,6 +32,14 @@ func (p place) where() (b whereBody) {
 	if err != nil {
 		p.Logger.Warn("report", "err", err)
 		b.Words = p.Say("kept.unknown")
+		return b
+	}
+	switch broken := r.Broken(p.space); {
+	case slices.Contains(broken, strings.TrimPrefix(p.path, "/")):
+		b.Words = p.Say("where.lost")
+		return b
+	case len(broken) > 0 && len(r.Houses) == 1: // nothing is on its way
+		b.Words = p.Say("where.others-lost")
 		return b
 	}
 	s, ok := r.Space(p.space)
