@@ -102,6 +102,9 @@ func TestALearnerVouchesForTheOnlyVoter(t *testing.T) {
 		}
 		mustPut(t, ctx, b, space, "after", []byte("goes on"))
 		mustGet(t, ctx, a, space, "after", []byte("goes on"))
+		if len(c.Said.Of("b", "vouches for a replica whose log is lost")) == 0 || len(c.Said.Of("", "states have parted")) > 0 {
+			t.Error("a went on without asking b") // a branch would bring the files home all the same
+		}
 	})
 }
 
