@@ -38,6 +38,9 @@ type PutOptions struct {
 	Size int64
 	// Props replace the dead properties; none keep them.
 	Props map[string][]byte
+	// Record makes it a record: of two changes that did not see each other the later counts,
+	// and the other is an older version. At level 1 it is a file like any other.
+	Record bool
 }
 
 // MoveOptions are the wishes of a Move.
@@ -179,7 +182,7 @@ func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (An
 	if err := s.free(); err != nil && opt.Exact {
 		return Answer{}, err
 	}
-	op := catalog.Op{Kind: catalog.Put, Dir: s.dir.Node, Name: s.name, Props: opt.Props, ModTime: f.millis(opt.ModTime)}
+	op := catalog.Op{Kind: catalog.Put, Dir: s.dir.Node, Name: s.name, Props: opt.Props, ModTime: f.millis(opt.ModTime), Record: opt.Record}
 	if s.entry != nil {
 		if s.entry.IsDir {
 			return Answer{}, ErrIsDirectory

@@ -1,0 +1,144 @@
+package davxml
+
+import (
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"golang.org/x/net/html/charset"
+)
+
+// Limits of a request's document. A program may ask for all events of a calendar by their addresses.
+const (
+	maxBody     = 8 << 20
+	maxElements = 100_000
+	maxDepth    = 32
+	maxAsked    = 256
+)
+
+// Element is one of a request. All methods take a nil one for an empty one.
+type Element struct {
+	Name     xml.Name
+	Attrs    []xml.Attr
+	Children []*Element
+	text     []byte
+}
+
+// Read returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
+func Read(body io.Reader) (*Element, error) {
+	b, err := io.ReadAll(io.LimitReader(body, maxBody+1))
+	if len(b) > maxBody {
+		return nil, &Refusal{Status: http.StatusRequestEntityTooLarge}
+	}
+	var top *Element
+	if err == nil {
+		top, err = parse(b)
+	}
+	if err != nil {
+		return nil, &Refusal{Status: http.StatusBadRequest}
+	}
+	return top, nil
+}
+
+func parse(b []byte) (*Element, error) {
+	d := xml.NewDecoder(bytes.NewReader(b))
+	d.CharsetReader = charset.NewReaderLabel
+	open := []*Element{{}}
+	for count := 0; count <= maxElements && len(open) <= maxDepth; {
+		t, err := d.Token()
+		if err == io.EOF {
+			return open[0].First(), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		in := open[len(open)-1]
+		switch t := t.(type) {
+		case xml.StartElement:
+			e := &Element{Name: t.Name, Attrs: t.Attr}
+			in.Children, open = append(in.Children, e), append(open, e)
+			count++
+		case xml.EndElement:
+			open = open[:len(open)-1]
+		case xml.CharData:
+			in.text = append(in.text, t...)
+		}
+	}
+	return nil, errors.New("davxml: too many elements")
+}
+
+// Is reports whether the element has this name.
+func (e *Element) Is(space, local string) bool { return e != nil && e.Name == Name(space, local) }
+
+// First returns the first child, nil when there is none.
+func (e *Element) First() *Element {
+	if e == nil || len(e.Children) == 0 {
+		return nil
+	}
+	return e.Children[0]
+}
+
+// Child returns the first child of a name, nil when there is none.
+func (e *Element) Child(space, local string) *Element {
+	if all := e.All(space, local); len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+// All returns the children of a name.
+func (e *Element) All(space, local string) (all []*Element) {
+	if e == nil {
+		return nil
+	}
+	for _, c := range e.Children {
+		if c.Is(space, local) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Text returns the element's own text, without space around it.
+func (e *Element) Text() string {
+	if e == nil {
+		return ""
+	}
+	return strings.TrimSpace(string(e.text))
+}
+
+// Attr returns the value of an attribute, empty when there is none.
+func (e *Element) Attr(local string) string {
+	if e != nil {
+		for _, a := range e.Attrs {
+			if a.Name.Local == local && a.Name.Space == "" {
+				return a.Value
+			}
+		}
+	}
+	return ""
+}
+
+// Asked are the properties that a request wants.
+type Asked struct {
+	// Names are those that it names; none means the usual ones.
+	Names []xml.Name
+	// OnlyNames says that it wants no values.
+	OnlyNames bool
+}
+
+// AskedIn returns what the children of a propfind, a report or a select ask for.
+func AskedIn(e *Element) (a Asked) {
+	a.OnlyNames = e.Child(DAV, "propname") != nil
+	if prop := e.Child(DAV, "prop"); prop != nil {
+		for _, c := range prop.Children[:min(len(prop.Children), maxAsked)] {
+			if !strings.Contains(c.Name.Local, ":") { // with a colon too many it could not be written
+				a.Names = append(a.Names, c.Name)
+			}
+		}
+	}
+	return a
+}
