@@ -86,6 +86,23 @@ func cleanDevicePassword(typed string) (string, bool) {
 	return s, true
 }
 
+// IsDevicePassword reports whether a text has the shape of a device password.
+func IsDevicePassword(typed string) bool {
+	_, ok := cleanDevicePassword(typed)
+	return ok
+}
+
+// DeviceWith returns the device that has this password.
+func DeviceWith(devices []directory.Device, password string) (directory.Device, bool) {
+	secret, ok := cleanDevicePassword(password)
+	for i, d := range devices {
+		if ok && matchDevice(devices[i:i+1], secret) {
+			return d, true
+		}
+	}
+	return directory.Device{}, false
+}
+
 func deviceSum(password string) [32]byte {
 	return sha256.Sum256([]byte("redhen device password\x00" + password))
 }

@@ -162,29 +162,6 @@ func (c *Circle) RemoveAccount(ctx context.Context, login string) error {
 	return err
 }
 
-// AddDevice draws a password for one program or machine of an account. It is
-// shown once and stored nowhere.
-func (c *Circle) AddDevice(ctx context.Context, login, label string) (id, password string, err error) {
-	acc, err := c.Account(login)
-	if err != nil {
-		return "", "", err
-	}
-	d, password := account.NewDevice(acc.Name, label)
-	d.Created = c.cfg.Now().UnixMilli()
-	_, err = c.command(ctx, directory.Command{AddDevice: &directory.AddDevice{Account: acc.ID, Device: d}})
-	return d.ID, password, err
-}
-
-// RemoveDevice takes a device password away.
-func (c *Circle) RemoveDevice(ctx context.Context, login, id string) error {
-	acc, err := c.Account(login)
-	if err != nil {
-		return err
-	}
-	_, err = c.command(ctx, directory.Command{RemoveDevice: &directory.RemoveDevice{Account: acc.ID, Device: id}})
-	return err
-}
-
 // Invitation lets one person make an account; the code is its only secret.
 type Invitation struct {
 	Code    string
