@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/api"
 	"redhen/appliance/circle"
 	"redhen/appliance/firstboot"
+	"redhen/appliance/organizer"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -226,6 +227,8 @@ type Config struct {
 	Naming api.Naming
 	// FreeName gets a free one; nil: only somebody with a token can.
 	FreeName naming.Free
+	// Organizer has the calendars and contacts, which apps read too; nil: one of the pages' own.
+	Organizer *organizer.Organizer
 	// Near are the other boxes of the circle on the network of this house.
 	Near func() []ident.BoxID
 	// Fresh are the addresses of boxes on the network of this house that belong to nobody
@@ -260,6 +263,9 @@ func (c *Config) validate() error {
 	}
 	if c.Ran == nil {
 		c.Ran = c.Now
+	}
+	if c.Organizer == nil {
+		c.Organizer = organizer.New()
 	}
 	if c.Tongues == nil {
 		c.Tongues = tongue.New(c.Spaces, c.Ran)
