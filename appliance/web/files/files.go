@@ -7,6 +7,7 @@ import (
 	"embed"
 	"time"
 
+	"redhen/appliance/preview"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/trash"
@@ -39,26 +40,31 @@ type Reports interface {
 	RoomMade(whose ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
 }
 
-// Config is what the pages stand on. All of it is needed.
+// Config is what the pages stand on. All of it is needed, but for Previews.
 type Config struct {
 	Spaces Spaces
 	People People
 	Status Reports
 	Trash  trash.Trash
 	Ran    func() time.Time // with a monotonic reading, by which things in memory end
+
+	// Previews makes the small pictures of the whole box; with nil the pages have their own.
+	Previews *preview.Maker
 }
 
 // Pages are the pages. They are safe for concurrent use.
 type Pages struct {
 	cfg     Config
 	uploads *upload.Uploads
-	thumbs  *thumbnails
 	lists   *listCache
 }
 
 // New returns the pages.
 func New(cfg Config) *Pages {
-	return &Pages{cfg: cfg, uploads: upload.New(cfg.Ran), thumbs: newThumbnails(), lists: &listCache{now: cfg.Ran}}
+	if cfg.Previews == nil {
+		cfg.Previews = preview.New(preview.Config{})
+	}
+	return &Pages{cfg: cfg, uploads: upload.New(cfg.Ran), lists: &listCache{now: cfg.Ran}}
 }
 
 // Close ends the uploads that are under way.

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"fmt"
 	"html"
 	"image/jpeg"
 	"net/http"
@@ -13,7 +12,6 @@ import (
 	"testing"
 
 	"redhen/appliance/space"
-	"redhen/appliance/web/thumb"
 )
 
 func TestUploadAndDownload(t *testing.T) {
@@ -186,7 +184,7 @@ func TestUploadStopsHalfway(t *testing.T) {
 // TestSmallPictures: a list shows what photos show, and an icon for what cannot be drawn;
 // no browser draws a broken picture.
 func TestSmallPictures(t *testing.T) {
-	w, b := ada(t)
+	_, b := ada(t)
 	b.upload("/files/ada?do=upload", "files", "sunset.jpg", aPicture(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
 	body, _ := b.get("/files/ada")
 	if n := strings.Count(body, `src="/small/ada/`); n != 2 {
@@ -196,7 +194,7 @@ func TestSmallPictures(t *testing.T) {
 	for range 2 {
 		res := b.do(httptest.NewRequest("GET", small, nil))
 		img, err := jpeg.Decode(res.Body)
-		if res.StatusCode != http.StatusOK || err != nil || img.Bounds().Dx() != thumb.Side || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") {
+		if res.StatusCode != http.StatusOK || err != nil || img.Bounds().Dx() != thumbSide || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") {
 			t.Fatalf("%d, %v", res.StatusCode, err)
 		}
 	}
@@ -212,12 +210,6 @@ func TestSmallPictures(t *testing.T) {
 		if res := b.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusNotFound {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}
-	}
-	for i := range maxThumbs + 10 {
-		w.pages.thumbs.put(fmt.Sprint(i), thumbnail{})
-	}
-	if n := len(w.pages.thumbs.made); n != maxThumbs || len(w.pages.thumbs.last) != n {
-		t.Errorf("%d are kept", n)
 	}
 }
 

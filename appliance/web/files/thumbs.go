@@ -2,62 +2,20 @@ package files
 
 import (
 	"context"
-	"io"
+	"errors"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"redhen/appliance/kind"
+	"redhen/appliance/preview"
 	"redhen/appliance/space"
-	"redhen/appliance/web/thumb"
-	"redhen/provision/picture"
 )
 
 const (
-	maxThumbs    = 512              // small pictures that are kept, of some kilobytes each
+	thumbSide    = 128              // of a small picture in a list, in pixels
 	thumbTimeout = 15 * time.Second // how long one may take to be made
 )
-
-// thumbnails keeps the small pictures that were made last, by the version of the
-// file; a drawn icon for what none can be made of. It makes one at a time.
-type thumbnails struct {
-	turn chan struct{}
-
-	mu   sync.Mutex // guards what follows
-	made map[string]thumbnail
-	last []string // the versions in made, the oldest first
-}
-
-// thumbnail is one, or the class of the file whose icon stands for it.
-type thumbnail struct {
-	jpeg []byte
-	icon kind.Class
-}
-
-func newThumbnails() *thumbnails {
-	return &thumbnails{turn: make(chan struct{}, 1), made: map[string]thumbnail{}}
-}
-
-func (s *thumbnails) get(version string) (b thumbnail, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	b, ok = s.made[version]
-	return b, ok
-}
-
-func (s *thumbnails) put(version string, b thumbnail) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, twice := s.made[version]; twice {
-		return
-	}
-	if len(s.last) == maxThumbs {
-		delete(s.made, s.last[0])
-		s.last = s.last[1:]
-	}
-	s.made[version], s.last = b, append(s.last, version)
-}
 
 // thumbnail answers with the small picture of a file. Whatever is in the way, there is an icon:
 // a list has no broken pictures.
@@ -76,21 +34,20 @@ func (q *request) thumbnail() error {
 	defer file.Close()
 	h := q.W.Header()
 	h.Set("Cache-Control", "private, max-age=2592000, immutable") // its address names the version
-	b, err := q.thumbs.of(ctx, file)
-	if err != nil { // it may be there later
-		named, _ := kind.OfName(file.Info().Name)
-		b.icon = named.Class
-		h.Set("Cache-Control", "no-store")
-	}
 	h.Set("Content-Type", "image/jpeg")
-	if b.jpeg == nil {
+	b, err := q.cfg.Previews.Of(ctx, file, preview.Size{Width: thumbSide, Height: thumbSide, Crop: true})
+	if err != nil {
+		class, final := classOf(file, errors.Is(err, preview.ErrNone))
+		if !final { // it may be there later
+			h.Set("Cache-Control", "no-store")
+		}
 		h.Set("Content-Type", "image/svg+xml")
-		if b.jpeg, err = q.icon(b.icon); err != nil {
+		if b, err = q.icon(class); err != nil {
 			return err
 		}
 	}
 	q.W.WriteHeader(http.StatusOK)
-	q.W.Write(b.jpeg) // the browser may have left
+	q.W.Write(b) // the browser may have left
 	return nil
 }
 
@@ -104,42 +61,14 @@ func (q *request) icon(c kind.Class) ([]byte, error) {
 	return []byte(head + shapes), err
 }
 
-// of returns the small picture of a file, an icon when none can be made.
-func (s *thumbnails) of(ctx context.Context, file *space.File) (b thumbnail, err error) {
-	version := file.Info().ETag()
-	if b, ok := s.get(version); ok {
-		return b, nil
+// classOf tells which icon stands for a file: by its bytes if it will never have a picture,
+// which is final, else by its name.
+func classOf(file *space.File, never bool) (c kind.Class, final bool) {
+	if never {
+		if sight, err := file.Look(); err == nil {
+			return sight.Kind.Class, true
+		}
 	}
-	if _, known := kind.OfName(file.Info().Name); !known && !file.Near() {
-		return b, space.ErrOwed // a list does not fetch files from other houses to see what they are
-	}
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return b, ctx.Err()
-	}
-	if b, ok := s.get(version); ok { // somebody else waited for the same
-		return b, nil
-	}
-	if b, err = draw(file); err == nil {
-		s.put(version, b)
-	}
-	return b, err // its bytes may come later
-}
-
-func draw(file *space.File) (b thumbnail, err error) {
-	sight, err := file.Look()
-	b.icon = sight.Kind.Class
-	if err != nil || !sight.Kind.Drawn() || file.Info().Size > picture.MaxBytes {
-		return b, err
-	}
-	whole, err := io.ReadAll(file)
-	if err != nil {
-		return b, err
-	}
-	if b.jpeg, err = thumb.Of(whole); err != nil {
-		b.jpeg = nil // it stays so
-	}
-	return b, nil
+	named, _ := kind.OfName(file.Info().Name)
+	return named.Class, false
 }

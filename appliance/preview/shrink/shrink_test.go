@@ -1,4 +1,4 @@
-package thumb
+package shrink
 
 import (
 	"bytes"
@@ -8,8 +8,10 @@ import (
 	"image/color"
 	"image/jpeg"
 	"image/png"
+	"io"
 	"testing"
 
+	"redhen/appliance/preview/frame"
 	"redhen/provision/picture"
 )
 
@@ -17,6 +19,12 @@ var (
 	red  = color.RGBA{200, 20, 20, 255}
 	blue = color.RGBA{20, 20, 200, 255}
 )
+
+const side = 128
+
+func of(b []byte) ([]byte, error) {
+	return Picture(io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), frame.Size{Width: side, Height: side, Crop: true})
+}
 
 // halves is a picture whose left half is red and whose right half is blue.
 func halves(width, height int) image.Image {
@@ -62,10 +70,10 @@ func withExif(photo []byte, order binary.ByteOrder, turn uint16, small []byte) [
 func sees(t *testing.T, b []byte) (look string) {
 	t.Helper()
 	img, err := jpeg.Decode(bytes.NewReader(b))
-	if err != nil || img.Bounds() != image.Rect(0, 0, Side, Side) {
+	if err != nil || img.Bounds().Dx() != img.Bounds().Dy() || img.Bounds().Dx() < 120 {
 		t.Fatalf("%v, %v", img, err)
 	}
-	for _, at := range [][2]int{{10, Side / 2}, {Side - 10, Side / 2}, {Side / 2, 10}, {Side / 2, Side - 10}} {
+	for _, at := range [][2]int{{10, side / 2}, {side - 10, side / 2}, {side / 2, 10}, {side / 2, side - 10}} {
 		r, _, b, _ := img.At(at[0], at[1]).RGBA()
 		look += map[bool]string{true: "r", false: "b"}[r > b]
 	}
@@ -73,7 +81,7 @@ func sees(t *testing.T, b []byte) (look string) {
 }
 
 func TestOf(t *testing.T) {
-	b, err := Of(photo(t, halves(1000, 300)))
+	b, err := of(photo(t, halves(1000, 300)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,18 +92,18 @@ func TestOf(t *testing.T) {
 	if err := png.Encode(&clear, image.NewRGBA(image.Rect(0, 0, 3, 2))); err != nil {
 		t.Fatal(err)
 	}
-	if b, err = Of(clear.Bytes()); err != nil {
+	if b, err = of(clear.Bytes()); err != nil {
 		t.Fatal(err)
 	}
 	img, err := jpeg.Decode(bytes.NewReader(b))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, _, _, _ := img.At(5, 5).RGBA(); r < 0xf000 {
+	if r, _, _, _ := img.At(1, 1).RGBA(); r < 0xf000 {
 		t.Error("nothing is not white")
 	}
 	for _, bad := range [][]byte{nil, []byte("<svg/>"), photo(t, halves(200, 200))[:60]} {
-		if _, err := Of(bad); !errors.Is(err, picture.ErrFormat) {
+		if _, err := of(bad); !errors.Is(err, picture.ErrFormat) {
 			t.Errorf("%.20q: %v", bad, err)
 		}
 	}
@@ -106,14 +114,14 @@ func TestExif(t *testing.T) {
 	tall := photo(t, halves(300, 300))
 	for turn, want := range map[uint16]string{1: "rb", 2: "br", 3: "br", 4: "rb"} {
 		for _, order := range []binary.ByteOrder{binary.BigEndian, binary.LittleEndian} {
-			b, err := Of(withExif(tall, order, turn, nil))
+			b, err := of(withExif(tall, order, turn, nil))
 			if err != nil || sees(t, b)[:2] != want {
 				t.Errorf("%d %v: %s, %v", turn, order, sees(t, b), err)
 			}
 		}
 	}
 	for turn, want := range map[uint16]string{5: "rb", 6: "rb", 7: "br", 8: "br"} {
-		b, err := Of(withExif(tall, binary.BigEndian, turn, nil))
+		b, err := of(withExif(tall, binary.BigEndian, turn, nil))
 		if err != nil || sees(t, b)[2:] != want {
 			t.Errorf("%d: %s, %v", turn, sees(t, b), err)
 		}
@@ -130,7 +138,7 @@ func TestExif(t *testing.T) {
 		"a tiny one":      {photo(t, blue.SubImage(image.Rect(0, 0, 20, 20))), "rb"},
 		"a broken one":    {photo(t, blue)[:50], "rb"},
 	} {
-		b, err := Of(withExif(tall, binary.LittleEndian, 1, c.small))
+		b, err := of(withExif(tall, binary.LittleEndian, 1, c.small))
 		if err != nil || sees(t, b)[:2] != c.want {
 			t.Errorf("%s: %s, %v", name, sees(t, b), err)
 		}
@@ -148,14 +156,14 @@ func FuzzOf(f *testing.F) {
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
 			return // right, and slow
 		}
-		Of(b) // must return
+		of(b) // must return
 	})
 }
 
 // TestAPhotoThatEndsInZeros, as one does whose card was pulled, is no picture.
 func TestAPhotoThatEndsInZeros(t *testing.T) {
 	for _, head := range []string{"\xff\xd8\xff\xe1", "\xff\xd8\xff\xe0\x00\x01"} {
-		if _, err := Of(append([]byte(head), make([]byte, 100)...)); err == nil {
+		if _, err := of(append([]byte(head), make([]byte, 100)...)); err == nil {
 			t.Errorf("%q has a small picture", head)
 		}
 	}

@@ -1,0 +1,39 @@
+package preview
+
+import (
+	"math"
+	"strconv"
+	"testing"
+)
+
+func TestTheCacheKeepsWhatWasUsedLastWithinItsBytes(t *testing.T) {
+	c := newCache(10 * (1000 + entryBytes))
+	of := func(i int) key { return key{strconv.Itoa(i), Size{64, 64, true}} }
+	for i := range 30 {
+		c.put(of(i), make([]byte, 1000))
+		c.get(of(0))
+	}
+	c.put(of(30), make([]byte, 5000))
+	for i := range 31 {
+		if _, got := c.get(of(i)); got != (i == 0 || 20 < i && i < 30) {
+			t.Errorf("%d is kept: %v", i, got)
+		}
+	}
+}
+
+func TestSizesGoInSteps(t *testing.T) {
+	for asked, want := range map[Size]Size{
+		{128, 128, true}:           {128, 128, true},
+		{200, 100, true}:           {256, 128, true},
+		{200, 100, false}:          {256, 128, false},
+		{-1, 300, true}:            {384, 384, true},
+		{-1, 300, false}:           {MaxSide, 384, false},
+		{math.MaxInt, 1, true}:     {MaxSide, 1, true},
+		{math.MaxInt, 9000, false}: {MaxSide, MaxSide, false},
+		{}:                         {MaxSide, MaxSide, false},
+	} {
+		if got := asked.stepped(); got != want {
+			t.Errorf("%v: got %v, want %v", asked, got, want)
+		}
+	}
+}
