@@ -69,7 +69,10 @@ func (l *loop) barrier(ctx context.Context, shard ident.ShardID) error {
 
 // showsDecided waits until readers here see nothing but what is decided and what this box keeps.
 func (r *replica) showsDecided(ctx context.Context) error {
-	for r.apart() || len(r.stillShown()) > 0 {
+	for {
+		if tail, _ := r.stillShown(); len(tail) == 0 && !r.apart() {
+			return nil
+		}
 		select {
 		case <-time.After(retryMin):
 		case <-r.life.Done():
@@ -78,7 +81,6 @@ func (r *replica) showsDecided(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
 		}
 	}
-	return nil
 }
 
 // reach waits until the state has applied an index.

@@ -32,6 +32,7 @@ type replica struct {
 	unflushed bool  // the applier's: the last flush failed
 	missing   *missing
 	reckoning reckoning
+	lastWrite atomic.Pointer[lastWrite]
 	life      context.Context // ends with the replica, and with the Node
 	end       context.CancelFunc
 
@@ -83,23 +84,29 @@ type groupView struct {
 	leaderLost time.Time // since when no leader is known; zero while one is
 }
 
-// reckon takes level and time from a state that is new here.
+// reckon takes level, time and last write from a state that is new here.
 func (r *replica) reckon() {
 	_ = r.State.View(func(rd kv.Reader) error { // damage stops the replica by itself
 		r.reckoning.learn(catalog.View{Reader: rd}, r.now())
+		if r.Shard != ident.CircleShard {
+			r.findLastWrite(rd)
+		}
 		return nil
 	})
 }
 
 // wrote is told of each write that is applied, before any reader sees it.
-func (r *replica) wrote(v catalog.View, index uint64, op catalog.Op, res entry.Result, holders []ident.BoxID) {
+func (r *replica) wrote(v catalog.View, index uint64, w *catalog.Write, res entry.Result, holders []ident.BoxID) {
+	if res.Decided() && !res.Write.Status.Refused() && res.Write.Index == index {
+		r.lastWrite.Store(&lastWrite{writerOf(w.ID), w.ID.Seq, index})
+	}
 	if res.Decided() { // the bytes of a refused one are kept, too
-		r.missing.expect(index, op.Content, holders)
+		r.missing.expect(index, w.Op.Content, holders)
 	}
 	if r.reckoning.learn(v, r.now()) {
 		r.on.switched(r.Shard, v)
 	}
-	if op.Kind == catalog.Purge {
+	if w.Op.Kind == catalog.Purge {
 		r.purged()
 	}
 }

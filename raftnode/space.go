@@ -32,6 +32,7 @@ type Space struct {
 	slots   chan struct{} // bounds the writes that are sent side by side
 	overlay overlay
 	sums    sums
+	marks   marks
 	rules   atomic.Pointer[catalog.Rules] // once they change no more
 
 	mu     sync.Mutex // guards what follows

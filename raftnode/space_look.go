@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
+	"redhen/raftnode/kv"
 )
 
 // answerHere answers from a replica of this box. While that is of level 1, the digests of directories
@@ -16,10 +17,14 @@ import (
 func (s *Space) answerHere(rep *replica, q readCall) (r readReply, err error) {
 	old, now := rep.level() < 2, rep.clock()
 	var where []byte
-	err = s.viewAt(rep, func(v catalog.View, applied uint64, open catalog.Digest) error {
+	err = s.sight(rep, func(v sight) error {
+		if err := s.showing(v); err != nil {
+			return err
+		}
+		applied, open := v.at.Index, v.digest
 		// mutant: a folder's digest without what waits here
 		where = binary.BigEndian.AppendUint64(open[:], applied)
-		r, err = look(v, q, now)
+		r, err = look(v.View, q, now)
 		return err
 	})
 	if old {
@@ -60,6 +65,10 @@ func look(v catalog.View, q readCall, now catalog.Clock) (r readReply, err error
 		r.Found = v.Search(q.Path, q.Limit)
 	case readStats:
 		r.Stats = v.Stats()
+	case readLocate:
+		if found, ok := v.Locate(q.Prefix); ok {
+			r.Found = []catalog.Found{found}
+		}
 	case readRules:
 		r.Rules = v.Rules()
 	default:
@@ -91,6 +100,9 @@ func lookInto(v catalog.View, q readCall) (r readReply, err error) {
 
 // serveRead answers another box from the replica here.
 func (ss *spaces) serveRead(ctx context.Context, from ident.BoxID, q readCall) (readReply, error) {
+	if q.Kind == readWaits {
+		return ss.serveWaits(q), nil
+	}
 	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
 		return readReply{Code: codeNotHere}, nil
 	}
@@ -101,13 +113,17 @@ func (ss *spaces) serveRead(ctx context.Context, from ident.BoxID, q readCall) (
 	}
 	applied, err := s.enoughFor(ctx, rep, q)
 	var r readReply
-	if err == nil {
+	switch {
+	case err != nil:
+	case q.Kind == readHas:
+		r, err = s.hasFor(ctx, rep, from, q)
+	default:
 		r, err = s.answerTo(rep, from, q)
 	}
-	if err != nil {
-		r = readReply{Code: codeOf(err)}
+	if err != nil { // that a name is missing was shown, too
+		r = readReply{Code: codeOf(err), Shown: r.Shown, Covers: r.Covers}
 	}
-	r.Applied = applied
+	r.Applied, r.Apart = applied, q.Shown != nil && rep.apart()
 	return r.fit(), nil
 }
 
@@ -120,14 +136,14 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCall) (applie
 	switch {
 	case q.Any:
 		return 0, nil
-	case q.Index > rep.LogEnd().Index && s.Barrier(ctx) == nil: // nothing newer was decided, but on a branch
+	case q.Index > rep.LogEnd().Index && s.loop.barrier(ctx, s.id) == nil: // nothing newer was decided, but on a branch
 		return rep.Applied(), nil
 	case q.Index > 0 && rep.reach(ctx, q.Index) != nil:
 		return 0, errBehind
 	case q.Index > 0:
 		return q.Index, nil
 	}
-	if s.Barrier(ctx) != nil {
+	if s.loop.barrier(ctx, s.id) != nil {
 		return 0, nil
 	}
 	return rep.Applied(), nil
@@ -135,22 +151,38 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCall) (applie
 
 // answerTo answers another box as its own replica would, with what it accepted on top.
 func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCall) (r readReply, err error) {
-	ws := s.above(rep)
-	for _, b := range q.Own {
-		w, err := catalog.DecodeWrite(b)
-		if err != nil || w.ID.Box != from {
-			return r, errors.New("read: not a write of the box that asks")
-		}
-		ws = append(ws, w)
-	}
 	if q.Kind == readSearch {
 		q.Limit = min(q.Limit, maxSearch)
 	}
-	err = viewWith(rep, ws, func(v catalog.View) error {
-		r, err = look(v, q, rep.clock())
+	err = s.sightFor(rep, from, q, func(v sight) error {
+		if owed, ok := unpack(q.Has); q.Has != nil && (!ok || v.keeps(owed) != nil) {
+			return errBehind
+		}
+		r, err = look(v.View, q, rep.clock())
+		v.tell(q, &r)
 		return err
 	})
 	return r, err
+}
+
+// sightFor is sight for another box.
+func (s *Space) sightFor(rep *replica, from ident.BoxID, q readCall, fn func(sight) error) error {
+	above := s.above(rep)
+	for _, b := range q.Own {
+		w, err := catalog.DecodeWrite(b)
+		if err != nil || w.ID.Box != from {
+			return errors.New("read: not a write of the box that asks")
+		}
+		above.kept = append(above.kept, w)
+	}
+	return rep.State.ViewEntry(func(r kv.Reader, index, term uint64) error {
+		v, layer := above.over(rep, r, index, term), kv.NewLayer(r)
+		if _, err := applyAbove(layer, index, above.writes()); err != nil {
+			return err
+		}
+		v.Reader = layer
+		return fn(v)
+	})
 }
 
 func codeOf(err error) string {

@@ -24,6 +24,16 @@ func (s *Space) Find(ctx context.Context, path string, q catalog.Query, limit in
 	return r.Found, r.More || len(r.Found) == bounded(limit), err
 }
 
+// Locate returns, as Find has it, the file or directory whose NodeID begins with a prefix of at least catalog.MinPrefix
+// bytes. It is catalog.ErrNotFound when there is none, or that is removed.
+func (s *Space) Locate(ctx context.Context, prefix []byte) (catalog.Found, error) {
+	r, err := s.ask(ctx, readCall{Kind: readLocate, Prefix: prefix})
+	if err != nil || len(r.Found) != 1 {
+		return catalog.Found{}, orMissing(err)
+	}
+	return r.Found[0], nil
+}
+
 // Named returns what is in the way of a name in a directory, as List has it: it has that
 // name, or one that counts as the same. It is nil when nothing is. Old boxes can answer, too.
 func (s *Space) Named(ctx context.Context, dir, name string) (*catalog.Entry, error) {

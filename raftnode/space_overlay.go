@@ -72,40 +72,42 @@ func (c *overlay) begins(rep *replica, applied uint64, ws []catalog.Write) bool 
 
 // view shows the state here with this box's unsettled writes on top, each once.
 func (s *Space) view(rep *replica, fn func(catalog.View) error) error {
-	return s.viewAt(rep, func(v catalog.View, _ uint64, _ catalog.Digest) error { return fn(v) })
+	return s.sight(rep, func(v sight) error { return fn(v.View) })
 }
 
-// viewAt is view that tells the index of the state, and a digest of the writes on top.
-func (s *Space) viewAt(rep *replica, fn func(v catalog.View, applied uint64, open catalog.Digest) error) error {
-	ws := s.above(rep)
-	return rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
-		if len(ws) == 0 {
+// sight is view that tells what that is made of.
+func (s *Space) sight(rep *replica, fn func(sight) error) error {
+	above := s.above(rep)
+	return rep.State.ViewEntry(func(r kv.Reader, index, term uint64) (err error) {
+		v := above.over(rep, r, index, term)
+		if ws := above.writes(); len(ws) == 0 {
 			s.overlay.forget()
-			return fn(catalog.View{Reader: r}, applied, catalog.Digest{})
-		}
-		layer, open, err := s.overlay.over(rep, r, applied, ws)
-		if err != nil {
+		} else if v.Reader, v.digest, err = s.overlay.over(rep, r, index, ws); err != nil {
 			return err
 		}
-		return fn(catalog.View{Reader: layer}, applied, open)
+		return fn(v)
 	})
+}
+
+// over returns the sight of a state, to which the layers have yet to be applied.
+func (l layers) over(rep *replica, r kv.Reader, index, term uint64) sight {
+	state := catalog.View{Reader: r}
+	return sight{View: state, layers: l, rep: rep, state: state, at: entry.Position{Term: term, Index: index}}
 }
 
 // above returns what readers here see above the state of a replica: what this box keeps, and while the space is apart
 // all that the log has, too. A part of that was decided, and answered as kept in two houses; which, only a box knows that is away.
-func (s *Space) above(rep *replica) []catalog.Write {
-	ws := s.out.Visible()
-	tail := rep.undecided
-	if !rep.apart() {
-		tail = rep.stillShown
+func (s *Space) above(rep *replica) layers {
+	l := layers{kept: s.out.Visible()}
+	switch {
+	case rep.lacksLog():
+		l.tail = rep.readableTail()
+	case rep.apart():
+		l.tail, l.tailEnd = rep.undecided()
+	default:
+		l.tail, l.tailEnd = rep.stillShown()
 	}
-	if rep.lacksLog() {
-		tail = rep.readableTail
-	}
-	if tail := tail(); len(tail) > 0 {
-		return append(tail, ws...)
-	}
-	return ws
+	return l
 }
 
 // viewWith shows the state of a replica with writes on top that it may not have yet.
@@ -145,20 +147,20 @@ func applyAbove(layer *kv.Layer, index uint64, ws []catalog.Write) (left int, er
 // is not to miss it while the others come back, and the line, perhaps, goes again.
 //
 // Its last entry is decided when the state has it, or one of a later term: that leader had it in its log, or never will.
-func (r *replica) stillShown() []catalog.Write {
+func (r *replica) stillShown() ([]catalog.Write, entry.Position) {
 	r.shownTail.Lock()
 	defer r.shownTail.Unlock()
 	if index, term := r.State.Applied(); index >= r.shownTail.end.Index || term > r.shownTail.end.Term {
 		r.shownTail.end, r.shownTail.writes = entry.Position{}, nil
 	}
-	return r.shownTail.writes
+	return r.shownTail.writes, r.shownTail.end
 }
 
-// undecided returns the writes that the log has beyond the state, with room for no more.
-func (r *replica) undecided() []catalog.Write {
+// undecided returns the writes that the log has beyond the state, with room for no more, and where it ends.
+func (r *replica) undecided() ([]catalog.Write, entry.Position) {
 	end, applied := r.LogEnd(), r.Applied()
 	if end.Index <= applied {
-		return nil
+		return nil, entry.Position{}
 	}
 	r.shownTail.Lock()
 	defer r.shownTail.Unlock()
@@ -166,14 +168,14 @@ func (r *replica) undecided() []catalog.Write {
 		ws, err := r.tailWrites()
 		if err != nil {
 			r.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
-			return nil
+			return nil, entry.Position{}
 		}
 		for i := range ws {
 			ws[i].Floor = 0 // it would hide what this box keeps, which comes behind
 		}
 		r.shownTail.end, r.shownTail.applied, r.shownTail.writes = end, applied, slices.Clip(ws)
 	}
-	return r.shownTail.writes
+	return r.shownTail.writes, r.shownTail.end
 }
 
 // ownTail returns the writes of this box that its log has beyond the state.

@@ -33,11 +33,10 @@ func (s *Space) makesGood(ctx context.Context, p *outbox.Write, res *entry.Resul
 	if !res.Write.Status.Refused() || res.Write.Node == catalog.Root || !binds(p) {
 		return true
 	}
-	w := catalog.Write{
-		ID: p.ID, Author: p.Author, Time: p.Time, Where: p.Where,
+	w := catalog.Write{ // under an ID that follows from the write's: once, however often that comes back
+		ID: p.ID.Restoring(), Author: p.Author, Time: p.Time, Where: p.Where,
 		Op: catalog.Op{Kind: catalog.Restore, Node: res.Write.Node},
 	}
-	w.ID.Inc ^= 1 << 62 // an ID that follows from the write's: once, however often that comes back
 	restored, err := s.offer(ctx, w.For(s.level()))
 	if err != nil || restored.Again() {
 		return false

@@ -41,10 +41,13 @@ const (
 	readStats    readKind = 7
 
 	// From level 2 on.
-	readBack  readKind = 8
-	readFind  readKind = 9
-	readNamed readKind = 10
-	readRules readKind = 11
+	readBack   readKind = 8
+	readFind   readKind = 9
+	readNamed  readKind = 10
+	readRules  readKind = 11
+	readLocate readKind = 12
+	readHas    readKind = 13 // Space.Has
+	readWaits  readKind = 14 // whether one of the open writes of Has is in the outbox; also of a box without a replica
 )
 
 // readCall is one question about a space.
@@ -59,8 +62,13 @@ type readCall struct {
 	Any   bool          `cbor:"8,keyasint,omitempty"` // whatever the state has
 
 	// From level 2 on.
-	Query catalog.Query `cbor:"9,keyasint,omitzero"`
-	Date  int64         `cbor:"10,keyasint,omitempty"` // on the asker's wall, by which the ends of locks are told
+	Query  catalog.Query `cbor:"9,keyasint,omitzero"`
+	Date   int64         `cbor:"10,keyasint,omitempty"` // on the asker's wall, by which the ends of locks are told
+	Prefix []byte        `cbor:"11,keyasint,omitempty"` // of a NodeID
+	Has    []byte        `cbor:"12,keyasint,omitempty"` // a packed extent, of which the answer must show all
+	Shown  []byte        `cbor:"13,keyasint,omitempty"` // one that other boxes have shown; it asks for the reply's Shown, Covers and Apart
+
+	barrier bool // not sent: only an answer from behind a barrier counts
 }
 
 // readReply answers it. Missing says that the path leads nowhere.
@@ -75,6 +83,9 @@ type readReply struct {
 	More     bool              `cbor:"8,keyasint,omitempty"` // the list was cut to fit a frame
 	Applied  uint64            `cbor:"9,keyasint,omitempty"` // of the state that answered; zero when it may be behind what the asker saw
 	Rules    catalog.Rules     `cbor:"10,keyasint,omitzero"`
+	Shown    []byte            `cbor:"11,keyasint,omitempty"` // a packed mark of what the answer was read from
+	Covers   bool              `cbor:"12,keyasint,omitempty"` // that has all of the call's Shown
+	Apart    bool              `cbor:"13,keyasint,omitempty"` // the box that answers is
 }
 
 // fit cuts a list of entries until the reply fits a frame: their properties may be large.
@@ -95,6 +106,7 @@ const (
 	codeMissing      = "missing"
 	codeNotDirectory = "not-directory"
 	codeBadName      = "bad-name"
+	codeLost         = "lost" // to readHas alone
 )
 
 // errBehind says that a replica has not all that readers here have seen.
@@ -105,6 +117,7 @@ func codes() map[string]error {
 		codeMissing:      catalog.ErrNotFound,
 		codeNotDirectory: catalog.ErrNotDirectory,
 		codeBadName:      catalog.ErrBadName,
+		codeLost:         ErrMarkLost,
 	}
 }
 
@@ -218,6 +231,11 @@ func (s *Space) askOnce(ctx context.Context, q readCall) (readReply, error) {
 	if rep := s.serving(); rep != nil {
 		return s.answerHere(rep, q)
 	}
+	return s.askOthers(ctx, q)
+}
+
+// askOthers has a holder answer, as the replica here would.
+func (s *Space) askOthers(ctx context.Context, q readCall) (readReply, error) {
 	holders := s.circle.holders(s.id)
 	if len(holders) == 0 {
 		return readReply{}, ErrNoSpace
@@ -228,12 +246,20 @@ func (s *Space) askOnce(ctx context.Context, q readCall) (readReply, error) {
 	if s.level() >= 2 {
 		q.Date = s.now().UnixMilli()
 	}
+	q, answers := s.marks.question(s.now(), q)
 	q.Index, q.Own = s.ownView(q.Any)
+	seen := q.Index
+	if q.barrier {
+		q.Index = 0 // see enoughFor
+	}
 	r, err := s.askHolders(ctx, q, s.peers.Nearest(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
-	s.sawUpTo(q.Index, r.Applied)
+	s.sawUpTo(seen, r.Applied)
+	if r.Code != codeLost && (!q.barrier || r.Shown != nil) {
+		s.marks.answered(s.now(), r, answers, r.Applied >= seen)
+	}
 	r.drawDigests()
 	return r, codes()[r.Code]
 }
@@ -281,12 +307,20 @@ func (s *Space) askHolders(ctx context.Context, q readCall, boxes []ident.BoxID)
 func (s *Space) askBox(ctx context.Context, q readCall, box ident.BoxID) (r readReply, err error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
+	if s.circle.levelOf(box) < 2 {
+		if q.Shown = nil; q.Has != nil {
+			return r, fmt.Errorf("%w at %s, for all it can tell", errBehind, box.Short())
+		}
+	}
 	err = s.line.Call(ctx, box, serviceRead, q, &r)
+	if err == nil && q.Shown != nil && r.Code != codeNotHere {
+		s.marks.told(s.now(), r.Apart)
+	}
 	switch {
 	case err != nil:
 	case r.Code == codeNotHere:
 		err = fmt.Errorf("no replica at %s", box.Short())
-	case r.Code == codeBehind:
+	case r.Code == codeBehind, q.barrier && r.Applied == 0:
 		err = fmt.Errorf("%w at %s", errBehind, box.Short())
 	}
 	return r, err
@@ -322,12 +356,4 @@ func (s *Space) sawUpTo(asked, index uint64) {
 		s.seen = index
 	}
 	s.seen = max(s.seen, index)
-}
-
-// Barrier returns when the state here holds everything that was committed when it
-// was called: a read after it is linearizable. It needs a replica here and a
-// quorum (raft's ReadIndex).
-func (s *Space) Barrier(ctx context.Context) error {
-	// mutant: read without ReadIndex
-	return s.loop.barrier(ctx, s.id)
 }

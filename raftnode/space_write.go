@@ -215,6 +215,7 @@ func (s *Space) settled(life context.Context, p *outbox.Write, res entry.Result)
 		s.seen = max(s.seen, res.Write.Index)
 		s.recent = append(s.recent[max(0, len(s.recent)-maxRecent+1):], p.Write)
 		s.mu.Unlock()
+		s.marks.settled(s.now(), p.ID, res.Write)
 	}
 	p.Settle(res, lags)
 	s.changed()
@@ -226,6 +227,9 @@ func (s *Space) settled(life context.Context, p *outbox.Write, res entry.Result)
 			s.dispatch(again)
 		}
 	default:
+		if s.here() == nil {
+			s.marks.settled(s.now(), p.ID, res.Write)
+		}
 		p.Drop()
 	}
 }

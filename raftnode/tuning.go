@@ -49,6 +49,12 @@ const (
 	pushToAll   = 4 << 20          // a content of so many bytes goes to all voters at once, a larger one to a majority
 )
 
+// Marks.
+const (
+	marksFor = 15 * time.Second // what was shown or vouched for is remembered so long at least: longer than a request takes
+	judgeFor = 3 * time.Second  // to find out whether what a mark lacks can still come
+)
+
 // Answers.
 const (
 	answerAfter    = 10 * time.Second       // then a write is journaled and answered as kept in one house

@@ -19,7 +19,7 @@ const forgetSteps = 256
 // means a write that this program does not understand: the shard must stop.
 func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, error) {
 	t := &txn{View: View{tx}, tx: tx, w: &w, op: &w.Op, base: w.Op.Base}
-	if t.low = t.floor(w.ID); w.ID.Seq < t.low {
+	if t.low = t.Floor(w.ID); w.ID.Seq < t.low {
 		return Outcome{Status: Stale, Index: index}, nil
 	}
 	before, again := t.Outcome(w.ID)

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"redhen/raftnode/manifest"
 )
 
 // Query asks for files by their kind and their own time. What is zero asks for nothing.
@@ -18,6 +20,8 @@ type Query struct {
 	Last NodeID `cbor:"4,keyasint,omitzero"`
 	// Prop is a property that the file must have.
 	Prop string `cbor:"5,keyasint,omitempty"`
+	// Dirs lets in directories, too, by the same rules.
+	Dirs bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Behind returns the query for the page that follows a result.
@@ -52,7 +56,8 @@ func (v View) Find(dir NodeID, q Query, limit int) (found []Found) {
 		for e := range v.entries(dirs[0]) {
 			if e.IsDir {
 				dirs = append(dirs, e.Node)
-			} else if q.takes(e) {
+			}
+			if (q.Dirs || !e.IsDir) && q.takes(e) {
 				best = append(best, e)
 			}
 			if len(best) > 2*limit {
@@ -66,4 +71,30 @@ func (v View) Find(dir NodeID, q Query, limit int) (found []Found) {
 		found = append(found, Found{path, v.listed(e)})
 	}
 	return found
+}
+
+// MinPrefix is how many bytes of a NodeID Locate needs.
+const MinPrefix = 7
+
+// Locate returns, as Find has it, the first file or directory that is not removed and whose NodeID begins with a prefix.
+// It is false when there is none, or the prefix is too short.
+func (v View) Locate(prefix []byte) (Found, bool) {
+	if len(prefix) < MinPrefix {
+		return Found{}, false
+	}
+	var nodes []NodeID
+	if bytes.HasPrefix(Root[:], prefix) {
+		nodes = append(nodes, Root)
+	}
+	for k := range v.Reader.Scan(append([]byte{tableNodes}, prefix...), nil) {
+		nodes = append(nodes, NodeID(k[1:]))
+	}
+	for _, n := range nodes {
+		if e, ok := v.Node(n); ok {
+			path, _ := v.Path(n)
+			e.Content = manifest.Content{Size: e.Size}
+			return Found{path, e}, true
+		}
+	}
+	return Found{}, false
 }

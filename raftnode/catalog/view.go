@@ -297,14 +297,7 @@ func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
 
 // Decided reports whether a write has used its ID up.
 func (v View) Decided(id WriteID) bool {
-	return id.Seq < v.floor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
-}
-
-// floor returns the number below which all writes of an incarnation are decided
-// and forgotten.
-func (v View) floor(id WriteID) (floor uint64) {
-	v.get(incarnationKey(tableFloors, id), &floor)
-	return floor
+	return id.Seq < v.Floor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
 }
 
 // Contents goes through every content that must be kept: of files, of their older

@@ -39,7 +39,7 @@ type Applier struct {
 	Directory *directory.Machine
 	HouseOf   func(ident.BoxID) ident.HouseID
 	// OnWrite, unless nil, is told of each write before any reader sees what it did; holders have its chunks.
-	OnWrite func(v catalog.View, index uint64, op catalog.Op, res Result, holders []ident.BoxID)
+	OnWrite func(v catalog.View, index uint64, w *catalog.Write, res Result, holders []ident.BoxID)
 }
 
 // Apply applies the entry at an index to the state of a shard with these members. An error means that
@@ -76,7 +76,7 @@ func (a Applier) write(tx kv.Writer, m *member.Set, index uint64, e Entry) (Resu
 		res.Kept = min(res.Kept, 1)
 	}
 	if a.OnWrite != nil {
-		a.OnWrite(catalog.View{Reader: tx}, index, w.Op, res, m.BoxesOf(e.Holders))
+		a.OnWrite(catalog.View{Reader: tx}, index, &w, res, m.BoxesOf(e.Holders))
 	}
 	return res, nil
 }

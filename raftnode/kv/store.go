@@ -321,13 +321,18 @@ func (s *Store) View(fn func(Reader) error) error {
 
 // ViewAt is View that tells fn the index of the last entry applied.
 func (s *Store) ViewAt(fn func(r Reader, applied uint64) error) error {
+	return s.ViewEntry(func(r Reader, index, _ uint64) error { return fn(r, index) })
+}
+
+// ViewEntry is ViewAt that also tells the term of that entry.
+func (s *Store) ViewEntry(fn func(r Reader, index, term uint64) error) error {
 	s.life.RLock()
 	defer s.life.RUnlock()
 	if s.db == nil {
 		return ErrClosed
 	}
 	s.mu.Lock()
-	at := s.applied.index
+	at := s.applied
 	tx, r, err := s.begin(s.pending.Copy())
 	s.mu.Unlock()
 	if err != nil {
@@ -335,7 +340,7 @@ func (s *Store) ViewAt(fn func(r Reader, applied uint64) error) error {
 	}
 	defer tx.Rollback()
 	var its error // may be of another file
-	if err := guardFaults(func() error { its = fn(r, at); return nil }); err != nil {
+	if err := guardFaults(func() error { its = fn(r, at.index, at.term); return nil }); err != nil {
 		return s.noticed(err)
 	}
 	return its

@@ -14,6 +14,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
+	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
@@ -74,7 +75,11 @@ func (b Box) enterEra(r *disk.Replica, note Era) error {
 	mem := member.Only(note.New, b.Box, note.Era)
 	// No term of one side is one of another that began an era from the same log.
 	next := 1 + uint64(note.New)%(1<<24)
-	return r.Overrule(entry.Position{Index: index + 1, Term: max(term, hs.GetTerm()) + next}, mem, func(tx kv.Writer) error {
+	past := member.Past{Era: r.Members().Era, Term: term, Index: index, Next: max(term, hs.GetTerm()) + next}
+	return r.Overrule(entry.Position{Index: index + 1, Term: past.Next}, mem, func(tx kv.Writer) error {
+		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).Level() >= 2 {
+			past.Write(tx)
+		}
 		if note.Command == nil {
 			return nil
 		}
