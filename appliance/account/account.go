@@ -103,6 +103,7 @@ type Accounts struct {
 	outside  chan struct{} // the places in the line of hashes that strangers may take
 	verdicts *verdicts
 	codes    *once // that logged somebody in here
+	knocks   *once // whose password was collected here
 	flights  singleflight.Group
 	spelled  memory
 	secret   [32]byte // keys verdicts; drawn at start
@@ -128,7 +129,7 @@ func New(cfg Config) (*Accounts, error) {
 	}
 	a := &Accounts{
 		cfg: cfg, guard: guess.New(guess.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
-		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Date), nobody: cfg.Hasher.nobody(),
+		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Date), knocks: newOnce(cfg.Date), nobody: cfg.Hasher.nobody(),
 	}
 	rand.Read(a.secret[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil

@@ -20,7 +20,7 @@ func AppName(userAgent string) string {
 	if on == "" {
 		return app
 	}
-	return app + " (" + shorten(on, maxAppName*2/3) + ")"
+	return plainText(app + " (" + shorten(on, maxAppName*2/3) + ")")
 }
 
 // appAndMachine knows the forms that apps send when they log in, and those of their other requests.

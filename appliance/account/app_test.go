@@ -35,7 +35,7 @@ func FuzzAppNameFitsADevice(f *testing.F) {
 	f.Add("Mozilla/5.0 (" + strings.Repeat("𝔸", 99) + ") " + strings.Repeat("𝔸", 99))
 	f.Add(strings.Repeat("𝔸", 99) + " (Desktop Client - \u0085)")
 	f.Fuzz(func(t *testing.T, agent string) {
-		if got := AppName(agent); got == "" || len(got) > 255 || !utf8.ValidString(got) || strings.ContainsFunc(got, unicode.IsControl) {
+		if got := AppName(agent); got == "" || !fitsApp(got) || len(got) > 255 || !utf8.ValidString(got) || strings.ContainsFunc(got, unicode.IsControl) {
 			t.Errorf("AppName(%q) = %q", agent, got)
 		}
 	})

@@ -32,7 +32,8 @@ type deviceRecord struct {
 	Format uint8 `cbor:"1,keyasint"`
 	// Sum checks the password itself (Basic).
 	Sum [32]byte `cbor:"2,keyasint"`
-	// Realm, MD5 and SHA256 serve Digest: the hashes of name:realm:password.
+	// Realm, MD5 and SHA256 serve Digest: the hashes of name:realm:password. Without
+	// a realm there are none; see Knock.
 	Realm  string   `cbor:"3,keyasint"`
 	MD5    [16]byte `cbor:"4,keyasint"`
 	SHA256 [32]byte `cbor:"5,keyasint"`
@@ -56,6 +57,11 @@ func NewDevice(name, label string) (d directory.Device, password string) {
 func drawDevicePassword() string {
 	var random [deviceGroups * deviceGroup]byte
 	rand.Read(random[:])
+	return spellDevicePassword(random[:])
+}
+
+// spellDevicePassword makes one character of each of the first twenty bytes.
+func spellDevicePassword(random []byte) string {
 	groups := []string{devicePrefix}
 	for i := range deviceGroups {
 		var g [deviceGroup]byte
@@ -153,7 +159,7 @@ func (a *Accounts) DigestsBy(_ context.Context, alg Algorithm, name, realm strin
 	var list []string
 	for _, d := range person.Devices {
 		r, err := decodeDevice(d.Record)
-		if err != nil || r.Realm != realm {
+		if err != nil || r.Realm != realm || realm == "" {
 			continue
 		}
 		switch alg {

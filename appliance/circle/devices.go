@@ -64,3 +64,56 @@ func (c *Circle) EndDevice(ctx context.Context, login, password string) error {
 	}
 	return c.RemoveDevice(ctx, acc.Name, d.ID)
 }
+
+// Answered reports whether somebody has said yes to an app already, and whether it is, and
+// still is, a device of this account.
+func (c *Circle) Answered(login string, k account.Knock) (answered, mine bool, err error) {
+	err = c.look(func(v directory.View) error {
+		acc, _ := v.AccountByName(login)
+		id := k.Device().ID
+		mine = slices.ContainsFunc(acc.Devices, func(d directory.Device) bool { return d.ID == id })
+		_, answered = v.Outcome(k.ID())
+		return nil
+	})
+	return answered || mine, mine, err
+}
+
+// Answer lets in an app that knocks, in place of the device with the ID instead, if there is
+// one. To say it again does nothing. The error is account.ErrCodeUsed when the app was let in
+// by somebody else, or shut out since; a *RefusedError with directory.Full when there is no room.
+func (c *Circle) Answer(ctx context.Context, login string, k account.Knock, instead string) error {
+	acc, err := c.accountOf(login)
+	if err != nil {
+		return err
+	}
+	if answered, err := c.answeredBefore(acc.Name, k); answered || err != nil {
+		return err
+	}
+	replaces := slices.ContainsFunc(acc.Devices, func(d directory.Device) bool { return d.ID == instead })
+	if len(acc.Devices) >= directory.MaxDevices {
+		if !replaces {
+			return &RefusedError{directory.Full} // unasked: a refusal would use the link up
+		}
+		if err := c.RemoveDevice(ctx, acc.Name, instead); err != nil {
+			return err
+		}
+		replaces = false
+	}
+	// Invariant: a link counts once in the whole circle, which decides a command of one ID once.
+	if _, err := c.command(ctx, directory.Command{ID: k.ID(), AddDevice: &directory.AddDevice{Account: acc.ID, Device: k.Device()}}); err != nil {
+		return err
+	}
+	if _, err := c.answeredBefore(acc.Name, k); err != nil || !replaces {
+		return err
+	}
+	return c.RemoveDevice(ctx, acc.Name, instead)
+}
+
+// answeredBefore is Answered, with account.ErrCodeUsed for an answer that left no device here.
+func (c *Circle) answeredBefore(login string, k account.Knock) (bool, error) {
+	answered, mine, err := c.Answered(login, k)
+	if err == nil && answered && !mine {
+		err = account.ErrCodeUsed
+	}
+	return answered, err
+}
