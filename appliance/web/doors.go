@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/api"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
 	"redhen/provision/p2p/localname"
@@ -53,12 +54,9 @@ func (q *request) otherHouses() (names []string) {
 // name of this house, below that of the circle: so whoever comes by it comes to this box first,
 // which made what they open, and to others when it is away.
 func (q *request) world() string {
-	if q.cfg.Naming == nil {
+	n := q.working()
+	if n.Domain == "" {
 		return ""
-	}
-	n, err := q.cfg.Naming.Name()
-	if err != nil || n.Domain == "" || n.Ends.IsZero() || n.Trouble != "" {
-		return "" // as good as none
 	}
 	r := q.cfg.Circle.Roster()
 	self, _ := r.Box(q.cfg.Box)
@@ -69,6 +67,20 @@ func (q *request) world() string {
 	}
 	return "https://" + n.Domain
 }
+
+// working is the public name of the circle; zero while there is none, or as good as none.
+func (s *Server) working() api.Name {
+	if s.cfg.Naming == nil {
+		return api.Name{}
+	}
+	n, err := s.cfg.Naming.Name()
+	if err != nil || n.Ends.IsZero() || n.Trouble != "" {
+		return api.Name{}
+	}
+	return n
+}
+
+func (s *Server) worldName() string { return s.working().Domain }
 
 // near is the start of addresses that others on the network of this house can open: the one
 // at which the person is, unless that works for them alone. Empty: none is known.

@@ -183,6 +183,6 @@ func (q *request) reset() error {
 	}
 	q.setCookie(q.Request, token)
 	q.Who = session
-	q.Tell("/", page.Note{Text: q.Say("reset.done", "login", who.Name)})
+	q.Tell("/", q.newPassword(q.Say("reset.done", "login", who.Name)))
 	return nil
 }

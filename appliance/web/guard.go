@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"redhen/appliance/web/page"
 	"slices"
 	"strings"
+
+	"redhen/appliance/web/connect"
+	"redhen/appliance/web/page"
 )
 
 // policy allows what the pages themselves bring, and nothing else.
@@ -28,6 +30,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !s.ownHost(r.Host):
 		q.Refuse(http.StatusMisdirectedRequest, "refuse.host")
+	case connect.FromApp(r): // which is no browser, and shows no cookie
+		s.connect.ServeApp(q)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !sameOrigin(r):
 		q.Refuse(http.StatusForbidden, "refuse.origin")
 	case page.HostOf(r.Host) == page.CommonName && !page.AtCommonName(r.URL.Path) && s.cfg.Circle.Claimed() && s.site.OwnURL(r) != "":

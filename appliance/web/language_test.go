@@ -11,13 +11,7 @@ import (
 
 	"redhen/appliance/home"
 	"redhen/appliance/tongue"
-	"redhen/appliance/web/care"
-	"redhen/appliance/web/files"
-	"redhen/appliance/web/gift"
-	"redhen/appliance/web/lost"
-	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
-	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 )
@@ -58,7 +52,7 @@ func TestASecondLanguageIsOneFile(t *testing.T) {
 	w.near = []ident.BoxID{boxKey(2).BoxID()}
 	cfg := w.server.site.Config
 	cfg.Languages = []*words.Words{inRunes(t)}
-	site, err := page.New(cfg, templates, files.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
+	site, err := page.New(cfg, allTemplates()...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,6 +68,7 @@ func TestASecondLanguageIsOneFile(t *testing.T) {
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
 		"/circle/sides", "/circle/takeover", "/circle/name?way=desec", "/circle/gone?box=Olive", "/me", "/box", "/box/care", "/invite/box", "/invite/person", "/invite/gift", "/forgot", "/p", "/nothing",
+		"/connect", "/connect/computer", "/connect/calendar", "/connect/folder",
 	} {
 		bodies[path], _ = b.get(path)
 	}

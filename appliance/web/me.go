@@ -2,10 +2,9 @@ package web
 
 import (
 	"errors"
-	"net/url"
-	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/web/connect"
 	"redhen/appliance/web/page"
 	"redhen/appliance/words"
 	"redhen/raftnode/directory"
@@ -14,9 +13,8 @@ import (
 // meBody is the page of one's own account.
 type meBody struct {
 	Name, Login string
-	Devices     []deviceLine
-	Address     string
-	// Which form has something wrong: "device", "password" or "copies".
+	Devices     []connect.Device
+	// Which form has something wrong: "password" or "copies".
 	Which  string
 	Copies int
 	Counts []int  // of copies that can be chosen
@@ -28,8 +26,6 @@ type meBody struct {
 	Passkeys string
 }
 
-type deviceLine struct{ ID, Name, Since string }
-
 func (q *request) mePage() error { return q.showMe(q.NewForm(), "") }
 
 func (q *request) showMe(f *page.Form, which string) error {
@@ -37,7 +33,7 @@ func (q *request) showMe(f *page.Form, which string) error {
 	if err != nil {
 		return err
 	}
-	body := meBody{Name: page.FullName(acc), Login: acc.Name, Address: q.davAddress(), Which: which}
+	body := meBody{Name: page.FullName(acc), Login: acc.Name, Which: which, Devices: connect.DevicesOf(q.Request, acc)}
 	if body.Copies, err = q.cfg.Circle.Copies(acc.Name); err != nil {
 		return err
 	}
@@ -55,13 +51,8 @@ func (q *request) showMe(f *page.Form, which string) error {
 	if q.KeepsThis() {
 		body.Box = q.ThisBox().Box
 	}
-	for _, d := range acc.Devices {
-		body.Devices = append(body.Devices, deviceLine{d.ID, d.Name, q.When(time.UnixMilli(d.Created))})
-	}
 	return q.Show("me", page.Page{Title: q.Say("me.title"), Tab: "me", Form: f, Body: body})
 }
-
-func (q *request) davAddress() string { return q.Here() + "/dav/" + url.PathEscape(q.Who.Name) + "/" }
 
 func (q *request) changePassword() error {
 	f, err := q.Form()
@@ -84,48 +75,16 @@ func (q *request) changePassword() error {
 		q.Redirect("/login")
 		return nil
 	}
-	q.Tell("/me", page.Note{Text: q.Say("me.password.done")})
+	q.Tell("/me", q.newPassword(q.Say("me.password.done")))
 	return nil
 }
 
-// newDevice is a device password, shown once.
-type newDevice struct{ Label, Login, Password, Address, Host string }
-
-func (q *request) addDevice() error {
-	f, err := q.Form()
-	if err != nil {
-		return err
+// newPassword is the note after a new password, which apps do not notice: whoever changes it
+// because a phone is gone must hear that.
+func (q *request) newPassword(text string) page.Note {
+	n := page.Note{Text: text}
+	if acc, err := q.cfg.Circle.Account(q.Who.Name); err == nil && len(acc.Devices) > 0 {
+		n.Lines, n.Link, n.LinkText = []string{q.Say("me.password.apps", "n", len(acc.Devices))}, "/me#connected", q.Say("me.password.apps.link")
 	}
-	if !f.Needs("device") {
-		return q.showMe(f, "device")
-	}
-	_, password, err := q.cfg.Circle.AddDevice(q.R.Context(), q.Who.Name, f.Get("device"))
-	if err != nil {
-		again := func(f *page.Form) error { return q.showMe(f, "device") }
-		return q.Blamed(f, err, again, "device")
-	}
-	d := newDevice{f.Get("device"), q.Who.Name, password, q.davAddress(), page.HostOf(q.Here()[len("http://"):])}
-	q.Redirect("/me/devices/" + q.Shelf.Put(q.Who.Account, d, keptFor))
-	return nil
-}
-
-func (q *request) devicePage() error {
-	d, ok := page.Take[newDevice](q.Shelf, q.Who.Account, q.R.PathValue("id"))
-	if !ok {
-		q.Redirect("/me")
-		return nil
-	}
-	return q.Show("device", page.Page{Title: q.Say("device.title"), Tab: "me", Body: d})
-}
-
-func (q *request) removeDevice() error {
-	f, err := q.Form()
-	if err != nil {
-		return err
-	}
-	if err := q.cfg.Circle.RemoveDevice(q.R.Context(), q.Who.Name, f.Get("which")); err != nil {
-		return err
-	}
-	q.Tell("/me", page.Note{Text: q.Say("me.device.removed")})
-	return nil
+	return n
 }

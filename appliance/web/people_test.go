@@ -139,8 +139,8 @@ func TestConnectMyComputer(t *testing.T) {
 	body, _ = b.get("/me")
 	has(t, body, "laptop", "Shut out")
 	body, _ = b.post("/me/devices/remove", "which", acc.Devices[0].ID)
-	has(t, body, "It is shut out.")
-	if body, _ = b.get("/me/devices/anything"); !strings.Contains(body, "Connect my computer") {
+	has(t, body, "is shut out")
+	if body, _ = b.get("/me/devices/anything"); !strings.Contains(body, "shown only once") {
 		t.Error("a password of nothing")
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/firstboot"
+	"redhen/appliance/web/connect"
 	"redhen/appliance/web/page"
 )
 
@@ -66,12 +67,14 @@ type loginBody struct {
 	page.ThisBox
 	Reset, Passkeys bool
 	Lost            bool // this browser was logged in, and nobody logged out here
+	App             bool // an app has sent them here
 }
 
 func (q *request) showLogin(f *page.Form) error {
 	body := loginBody{ThisBox: q.ThisBox(), Reset: q.start().Doing == firstboot.AskReset, Passkeys: q.R.TLS != nil && q.domain() != ""}
 	_, none := q.R.Cookie(sessionCookie)
 	body.Lost = none == nil && !f.Failed()
+	body.App = connect.Asks(f.Get("to"))
 	p := page.Page{Title: q.Say("login.title"), Form: f, Body: body}
 	if q.R.URL.Query().Get("out") == "here" {
 		p.Note = &page.Note{Text: q.Say("login.out.here")}

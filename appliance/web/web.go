@@ -7,6 +7,7 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -24,6 +25,7 @@ import (
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
 	"redhen/appliance/web/care"
+	"redhen/appliance/web/connect"
 	"redhen/appliance/web/files"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lost"
@@ -46,7 +48,7 @@ var templates embed.FS
 type Circle interface {
 	Founder
 	People
-	Devices
+	connect.Devices
 	lost.Losses
 	care.Leaving
 	gift.Giver
@@ -82,12 +84,6 @@ type People interface {
 	Apart() bool
 	UseInvite(ctx context.Context, code string, p circle.Person) (directory.Account, error)
 	RemoveAccount(ctx context.Context, login string) error
-}
-
-// Devices are passwords for programs and machines of one account.
-type Devices interface {
-	AddDevice(ctx context.Context, login, label string) (id, password string, err error)
-	RemoveDevice(ctx context.Context, login, id string) error
 }
 
 // Invites are invitations to people that hold, and the help that a keeper gives.
@@ -129,6 +125,7 @@ type Sessions interface {
 	// Issue logs somebody in who proved otherwise who they are.
 	Issue(id ident.AccountID) (token string, s account.Session, err error)
 	Codes
+	connect.Knocks
 }
 
 // Reports answer whether everything is safe; *status.Watch does it.
@@ -282,6 +279,7 @@ type Server struct {
 	photo chan struct{}
 
 	files   *files.Pages
+	connect *connect.Pages
 	shorts  *shorts
 	guesses *guesses
 
@@ -297,16 +295,21 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
 	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran})
+	s.connect = &connect.Pages{Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status, World: s.worldName}
 	var err error
 	s.site, err = page.New(page.Config{
 		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: words.All(),
 		OnlyShows: cfg.OnlyShows,
-	}, templates, files.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates)
+	}, allTemplates()...)
 	if err != nil {
 		return nil, err
 	}
 	s.routes()
 	return s, nil
+}
+
+func allTemplates() []fs.FS {
+	return []fs.FS{templates, files.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -386,9 +389,7 @@ func (s *Server) routes() {
 
 	s.member("GET /me", (*request).mePage)
 	s.member("POST /me/password", deciding((*request).changePassword))
-	s.member("POST /me/devices", deciding((*request).addDevice))
-	s.member("GET /me/devices/{id}", (*request).devicePage)
-	s.member("POST /me/devices/remove", deciding((*request).removeDevice))
+	s.mount(s.connect.Routes())
 	s.member("POST /me/another", (*request).another)
 	s.member("GET /me/another/{id}", (*request).anotherPage)
 	s.open("POST /language", (*request).speakHere)

@@ -335,7 +335,8 @@ func TestPagesFitTheBudget(t *testing.T) {
 		body, _ := b.get("/")
 		n := len(body)
 		for _, a := range b.w.server.site.Assets() {
-			if !strings.HasSuffix(a, ".png") { // only a home screen asks for those
+			// Only a home screen asks for pictures, and only other pages for their own stylesheets.
+			if !strings.HasSuffix(a, ".png") && (!strings.HasSuffix(a, ".css") || strings.Contains(body, a)) {
 				n += len(b.body(b.do(httptest.NewRequest("GET", a, nil))))
 			}
 		}

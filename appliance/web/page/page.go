@@ -78,6 +78,8 @@ type Page struct {
 	Live bool
 	// Wide lets the page have more than the width of a letter.
 	Wide bool
+	// Style names a stylesheet that few pages need, beside that of all.
+	Style string
 
 	Lang   string // set by Show, as are the others below
 	Circle string

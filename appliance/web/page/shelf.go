@@ -45,6 +45,13 @@ func (s *Shelf) Put(owner ident.AccountID, thing any, keep time.Duration) string
 	return id
 }
 
+// Drop forgets a thing.
+func (s *Shelf) Drop(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.items, id)
+}
+
 // Take returns a thing of the owner that is still there; it stays.
 func Take[T any](s *Shelf, owner ident.AccountID, id string) (thing T, ok bool) {
 	s.mu.Lock()

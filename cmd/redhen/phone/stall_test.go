@@ -38,8 +38,8 @@ func TestABoxThatDoesNotAnswer(t *testing.T) {
 	p.readCode() // what is said does not hide what a friend's phone looks at
 	l.hold(false)
 	p.awaitsGone(silent)
-	p.open(l.URL() + "/me")
-	p.sees("Change my password")
+	p.open(l.URL() + "/connect/folder")
+	p.sees("A folder without an app")
 	p.fill("device", "laptop")
 	l.hold(true)
 	// The answer goes to another window, for a browser on its way to a page shows tests nothing.

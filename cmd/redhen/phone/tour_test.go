@@ -70,7 +70,7 @@ func (p *phone) tours(at *house) {
 	p.visits(base, "care", "/box/care", "Read everything again")
 	p.tap("Check it now")
 	p.sees("All is good.")
-	p.visits(base, "me", "/me", "Connect my computer")
+	p.visits(base, "me", "/me", "My phone and computer")
 	p.visits(base, "box", "/box", "Room for the circle")
 	p.visits(base, "forgot", "/forgot", "Ask a keeper")
 	p.visits(base, "nothing", "/nothing", "There is nothing at this address.")
@@ -81,11 +81,7 @@ func (p *phone) tours(at *house) {
 	p.sees("Let Ben Carter point")
 	p.look("help-link")
 	link := p.readCode()
-	p.open(base + "/me")
-	p.fill("device", "laptop")
-	p.tap("Make a password")
-	p.sees("only now", "Windows")
-	p.look("connect")
+	p.connects(base)
 	p.visits(base, "reset", strings.TrimPrefix(link, base), "Choose a new password")
 }
 

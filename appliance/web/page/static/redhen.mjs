@@ -138,13 +138,14 @@ addEventListener("pageshow", (event) => { // back again, as it was left
 
 // A button that copies a line. Plain http has no clipboard but this old one.
 for (const box of document.querySelectorAll("[data-copy]")) {
-  const text = box.querySelector("textarea");
+  const text = box.querySelector("textarea, .mono");
   const button = document.createElement("button");
   button.type = "button";
   button.className = box.matches(".main") ? "" : "quiet";
   button.textContent = box.dataset.copy;
   button.addEventListener("click", () => {
-    text.select();
+    if (text.select) text.select();
+    else getSelection().selectAllChildren(text);
     if (document.execCommand("copy")) button.textContent = box.dataset.copied;
   });
   box.append(button);

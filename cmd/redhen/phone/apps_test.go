@@ -1,0 +1,61 @@
+package phone
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+)
+
+// connects gives a password to a computer, a code to a phone, and a yes to an app.
+func (p *phone) connects(base string) {
+	p.t.Helper()
+	p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
+	p.fill("device", "laptop")
+	p.tap("Make a password")
+	p.sees("only now", "Windows")
+	p.look("connect-password")
+	p.visits(base, "connect-computer", "/connect/computer", "Your files on your computer")
+	p.visits(base, "connect-calendar", "/connect/calendar", "Add an account")
+	p.visits(base, "connect", "/connect", "Photos from your phone")
+	p.tap("Show the code")
+	p.sees("Let the app scan this code")
+	p.look("connect-code")
+	if code := p.readCode(); !strings.HasPrefix(code, "nc://login/user:anna&password:hen-") || !strings.HasSuffix(code, "&server:"+base) {
+		p.t.Errorf("the code for the app is %q", code)
+	}
+	p.letsAnAppIn(base)
+}
+
+func (p *phone) letsAnAppIn(base string) {
+	p.t.Helper()
+	var begun struct {
+		Poll  struct{ Token, Endpoint string }
+		Login string
+	}
+	p.appSends(base+"/index.php/login/v2", &begun)
+	p.visits("", "app", begun.Login, "read and write your files?")
+	p.tap("Yes, let it in")
+	p.sees("Now go back to the app")
+	p.look("app-done")
+	var got struct{ LoginName string }
+	if p.appSends(begun.Poll.Endpoint+"?token="+begun.Poll.Token, &got); got.LoginName != "anna" {
+		p.t.Errorf("the app is let in as %q", got.LoginName)
+	}
+}
+
+func (p *phone) appSends(address string, answer any) {
+	p.t.Helper()
+	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, address, nil)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	r.Header.Set("User-Agent", "Pixel 8 (Android)")
+	res, err := http.DefaultClient.Do(r)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if err := json.NewDecoder(res.Body).Decode(answer); err != nil {
+		p.t.Fatalf("%s: %v", res.Status, err)
+	}
+}
