@@ -1,0 +1,117 @@
+package vtext
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// readProps returns the lines of a file, unfolded and in UTF-8.
+func readProps(file []byte, maxLines int) ([]Prop, error) {
+	var props []Prop
+	for s := (scanner{rest: narrow(file)}); len(s.rest) > 0; {
+		if len(props) >= maxLines {
+			return nil, ErrTooLong
+		}
+		if l, ok := split(s.unfolded()); ok {
+			props = append(props, s.finish(l))
+		}
+	}
+	toUTF8(props)
+	return props, nil
+}
+
+// A scanner takes lines off a file. It unfolds bytes, not letters: programs fold in the middle of one.
+type scanner struct{ rest []byte }
+
+// next takes one line. CR CR LF is what a CRLF becomes that Windows converts once more.
+func (s *scanner) next() []byte {
+	end := bytes.IndexAny(s.rest, "\r\n")
+	if end < 0 {
+		end = len(s.rest)
+	}
+	line, rest := s.rest[:end], s.rest[end:]
+	for _, e := range []string{"\r\r\n", "\r\n", "\n", "\r"} {
+		if after, ok := bytes.CutPrefix(rest, []byte(e)); ok {
+			rest = after
+			break
+		}
+	}
+	if n := len("END:VC"); len(line) > n && bytes.EqualFold(line[:n], []byte("END:VC")) { // files joined without a line end
+		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
+			line, rest = line[:at], s.rest[at:]
+		}
+	}
+	s.rest = rest
+	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(mark)), []byte(mark))
+}
+
+// unfolded takes a line with all that go on with it.
+func (s *scanner) unfolded() string {
+	first := bytes.TrimLeft(s.next(), " \t")
+	head, _ := split(string(first))
+	line, soft := slices.Clip(first), printable(head)
+	for {
+		ahead := *s
+		if soft && bytes.HasSuffix(line, []byte("=")) && len(s.rest) > 0 {
+			if more := ahead.next(); !bytes.HasPrefix(bytes.ToUpper(more), []byte("END:V")) {
+				line, *s = append(line[:len(line)-1], more...), ahead
+				continue
+			}
+		}
+		if s.rest = bytes.TrimLeft(s.rest, "\r\n"); len(s.rest) == 0 || s.rest[0] != ' ' && s.rest[0] != '\t' {
+			return string(line)
+		}
+		if head.Name == "END" { // nothing goes on with it: the next file begins with a space
+			return string(line)
+		}
+		if line = append(line, s.next()[1:]...); head.Name == "" {
+			head, _ = split(string(line[:min(len(line), 4*width)]))
+			soft = printable(head)
+		}
+	}
+}
+
+// finish adds to a text or a picture the lines behind it that a careless program has not indented.
+func (s *scanner) finish(l Prop) Prop {
+	between := `\n`
+	if Base64(l) {
+		between = ""
+	} else if !slices.Contains([]string{"DESCRIPTION", "NOTE", "SUMMARY", "LOCATION"}, l.Name) {
+		return l
+	}
+	all := []string{l.Value}
+	for ahead := *s; len(ahead.rest) > 0; *s = ahead {
+		more := ahead.unfolded()
+		if _, ok := split(more); ok {
+			break
+		}
+		all = append(all, more)
+	}
+	l.Value = strings.Join(all, between)
+	return l
+}
+
+// split takes a line apart; false when it is none of these formats.
+func split(line string) (l Prop, ok bool) {
+	end := strings.IndexAny(line, ";:")
+	if end < 0 {
+		return l, false
+	}
+	colon := end + unquoted(line[end:], ':')
+	group, name, grouped := strings.Cut(strings.TrimRight(line[:end], " "), ".")
+	if !grouped {
+		group, name = "", group
+	}
+	if colon == len(line) || !IsName(name) || grouped && !IsName(group) {
+		return l, false
+	}
+	return Prop{Group: group, Name: strings.ToUpper(name), Params: line[end:colon], Value: line[colon+1:]}, true
+}
+
+// IsName reports whether a line or a parameter can be called so.
+func IsName(s string) bool {
+	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {
+		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_')
+	})
+}
