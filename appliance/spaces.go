@@ -194,6 +194,24 @@ func (s store) Search(ctx context.Context, text string, limit int) ([]catalog.Fo
 	return list, more, known(err)
 }
 
+// Find returns entries by their kind and time.
+func (s store) Find(ctx context.Context, path string, q catalog.Query, limit int) ([]catalog.Found, bool, error) {
+	list, more, err := s.Space.Find(ctx, path, q, limit)
+	return list, more, known(err)
+}
+
+// Locate returns the entry whose node begins with some bytes.
+func (s store) Locate(ctx context.Context, prefix []byte) (catalog.Found, error) {
+	found, err := s.Space.Locate(ctx, prefix)
+	return found, known(err)
+}
+
+// Size returns the bytes below a path.
+func (s store) Size(ctx context.Context, path string) (int64, error) {
+	size, err := s.Space.Size(ctx, path)
+	return size, known(err)
+}
+
 // known adds to an error of the node what the doors call it.
 func known(err error) error {
 	if err == nil {

@@ -20,10 +20,6 @@ const (
 	nextcloud = "http://nextcloud.org/ns"
 )
 
-// madeKey is the property that has the time at which a program says a file was made, in
-// milliseconds from 1970 on.
-const madeKey = "redhen:made"
-
 // settable is in front of the names of times that the library would refuse to have set, as
 // it is given them to read; the answer has the name that was asked for.
 const settable = "redhen-"
@@ -52,9 +48,9 @@ func dateOf(n xml.Name) dateKind {
 	return noDate
 }
 
-// parseDate reads a time in the ways in which programs write it: as HTTP, e-mail or XML do,
+// ParseDate reads a time in the ways in which programs write it: as HTTP, e-mail or XML do,
 // or in seconds since 1970. One that no file can have is none.
-func parseDate(s string) (time.Time, bool) {
+func ParseDate(s string) (time.Time, bool) {
 	s = strings.TrimSpace(s)
 	if t, ok := parseSeconds(s); ok {
 		return t, space.CanKeep(t)
@@ -85,21 +81,13 @@ type dateWish struct{ modified, made time.Time }
 
 // take notes the time that a property sets; false when it is none that can be kept.
 func (d *dateWish) take(kind dateKind, p webdav.Property) bool {
-	t, ok := parseDate(string(p.InnerXML))
+	t, ok := ParseDate(string(p.InnerXML))
 	if ok && kind == modified {
 		d.modified = t
 	} else if ok {
 		d.made = t
 	}
 	return ok
-}
-
-// madeAt returns when a file was made, as its program said or as it came here.
-func madeAt(info space.Info) time.Time {
-	if ms, err := strconv.ParseInt(string(info.Props[madeKey]), 10, 64); err == nil {
-		return time.UnixMilli(ms)
-	}
-	return info.Created
 }
 
 // datesNow gives stored dates the value that they have now: whoever wrote the file since
@@ -111,7 +99,7 @@ func datesNow(props map[xml.Name]webdav.Property, info space.Info) {
 		case noDate:
 			continue
 		case made:
-			t = madeAt(info)
+			t = info.Made()
 		}
 		text := t.UTC().Format(http.TimeFormat)
 		if _, seconds := parseSeconds(strings.TrimSpace(string(p.InnerXML))); seconds {

@@ -100,7 +100,7 @@ func FuzzParseDate(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		if got, ok := parseDate(s); ok && (got.UTC().Year() < 1 || got.UTC().Year() > 9999 || len(got.UTC().Format(time.RFC3339)) != 20) {
+		if got, ok := ParseDate(s); ok && (got.UTC().Year() < 1 || got.UTC().Year() > 9999 || len(got.UTC().Format(time.RFC3339)) != 20) {
 			t.Errorf("%q is %v", s, got)
 		}
 	})

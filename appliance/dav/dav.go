@@ -95,6 +95,7 @@ type request struct {
 	space   string    // empty at the folder of all spaces
 	fs      *space.FS // nil at the folder of all spaces
 	path    string    // clean, inside the space
+	mount   *Mount    // nil below the door's own prefix
 }
 
 // ServeHTTP answers one request.
@@ -156,6 +157,10 @@ func (q *request) atTop() bool { return q.r.URL.Path == "/" }
 
 // resolve finds the space and the path inside it that a URL path names.
 func (q *request) resolve(urlPath string) (name string, fs *space.FS, p string, err error) {
+	if q.mount != nil {
+		p, err = q.mount.Inside(urlPath)
+		return "", q.mount.Files, p, err
+	}
 	if urlPath == "/" {
 		return "", nil, "/", nil
 	}
@@ -196,9 +201,8 @@ type refusal struct {
 func (e *refusal) Error() string { return e.err.Error() }
 func (e *refusal) Unwrap() error { return e.err }
 
-// fail answers an error in words.
-func (q *request) fail(err error) {
-	w := q.words()
+// Explain returns the words for an error of this door, and the status that WebDAV has for it.
+func Explain(w *words.Words, err error) space.Trouble {
 	t := space.ExplainIn(w, err)
 	if e, ok := errors.AsType[*refusal](err); ok {
 		if t.Status == http.StatusInternalServerError {
@@ -206,6 +210,12 @@ func (q *request) fail(err error) {
 		}
 		t.Status = e.status
 	}
+	return t
+}
+
+// fail answers an error in words.
+func (q *request) fail(err error) {
+	t := Explain(q.words(), err)
 	if t.Status == http.StatusInternalServerError {
 		q.h.cfg.Logger.Error("webdav request", "method", q.r.Method, "err", err)
 	}
@@ -255,9 +265,14 @@ func (q *request) kept(a space.Answer) {
 	}
 }
 
-// done answers a write: 201 when it made something, else 204.
-func (q *request) done(a space.Answer, created bool) error {
+// done answers a write that was meant for a path: 201 when it made something, else 204.
+func (q *request) done(at string, a space.Answer, created bool) error {
 	q.kept(a)
+	if q.mount != nil {
+		if err := q.mount.Wrote(at, a); err != nil {
+			return err
+		}
+	}
 	if created {
 		q.w.WriteHeader(http.StatusCreated)
 	} else {

@@ -88,7 +88,7 @@ func (t *tree) serve() error {
 	r := t.q.r.Clone(t.q.r.Context())
 	r.Header.Del("If")
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	h := webdav.Handler{Prefix: t.q.h.cfg.Prefix, FileSystem: t, LockSystem: noLocks{}}
+	h := webdav.Handler{Prefix: t.q.prefix(), FileSystem: t, LockSystem: noLocks{}}
 	if t.q.atTop() {
 		h.Prefix = ""
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +70,7 @@ func (q *request) state(resource string, locks []space.Lock) (s resourceState, e
 	p := q.path
 	if resource != "" {
 		u, err := url.Parse(resource)
-		if err != nil || u.Host != "" && !sameHost(u.Host, q.r.Host) {
+		if err != nil || q.elsewhere(u) {
 			return s, nil
 		}
 		name, _, inside, err := q.resolve(u.Path)
@@ -227,7 +228,7 @@ func (q *request) unlock() error {
 	if err != nil {
 		return err
 	}
-	return q.done(space.Answer{Kept: a.Kept}, false)
+	return q.done(q.path, space.Answer{Kept: a.Kept}, false)
 }
 
 // lockTime reads a Timeout header: the first wish of its list, within maxLock.
@@ -258,10 +259,8 @@ func (q *request) activeLock(l space.Lock) string {
 	return fmt.Sprintf(`<D:activelock xmlns:D="DAV:"><D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>`+
 		`<D:depth>%s</D:depth><D:owner>%s</D:owner><D:timeout>Second-%d</D:timeout>`+
 		`<D:locktoken><D:href>%s</D:href></D:locktoken><D:lockroot><D:href>%s</D:href></D:lockroot></D:activelock>`,
-		depth, l.Owner, left, escapeXML(l.Token), escapeXML(q.href(q.space, l.Path)))
+		depth, l.Owner, left, escapeXML(l.Token), escapeXML(q.href(l.Path)))
 }
 
-// href returns the URL path of a path inside a space.
-func (q *request) href(name, p string) string {
-	return escapePath(q.h.cfg.Prefix + "/" + name + p)
-}
+// href returns the URL path of a path inside the request's space.
+func (q *request) href(p string) string { return escapePath(path.Join(q.prefix(), q.space) + p) }

@@ -63,7 +63,7 @@ func (e *entry) DeadProps() (map[xml.Name]webdav.Property, error) {
 	}
 	datesNow(all, e.info)
 	live := map[string]string{"lockdiscovery": e.tree.locked(e.info.Path)}
-	if t := madeAt(e.info); !t.IsZero() {
+	if t := e.info.Made(); !t.IsZero() {
 		live["creationdate"] = t.UTC().Format("2006-01-02T15:04:05Z")
 	}
 	if e.info.Dir {
@@ -126,8 +126,8 @@ func (c *propChange) apply(p webdav.Property, remove bool) (status int) {
 		c.props[key] = value
 	}
 	if kind == made && status == 0 {
-		if c.props[madeKey] = nil; !remove {
-			c.props[madeKey] = strconv.AppendInt(nil, c.dates.made.UnixMilli(), 10)
+		if c.props[space.MadeProp] = nil; !remove {
+			c.props[space.MadeProp] = strconv.AppendInt(nil, c.dates.made.UnixMilli(), 10)
 		}
 	}
 	p.XMLName.Local = strings.TrimPrefix(p.XMLName.Local, settable)
@@ -168,7 +168,16 @@ const (
 
 // encodeProp returns how a property is stored: "{namespace}name" → language, a new line, XML.
 func encodeProp(p webdav.Property) (key string, value []byte) {
-	return "{" + p.XMLName.Space + "}" + p.XMLName.Local, append([]byte(p.Lang+"\n"), p.InnerXML...)
+	return PropKey(p.XMLName), append([]byte(p.Lang+"\n"), p.InnerXML...)
+}
+
+// PropKey returns the name under which a property that programs set is stored.
+func PropKey(n xml.Name) string { return "{" + n.Space + "}" + n.Local }
+
+// Stored returns the XML that a program has set as the value of a property.
+func Stored(info space.Info, n xml.Name) (string, bool) {
+	_, inner, ok := strings.Cut(string(info.Props[PropKey(n)]), "\n")
+	return inner, ok
 }
 
 // decodeProp reads what encodeProp wrote. Other keys are properties of other doors.

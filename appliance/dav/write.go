@@ -19,6 +19,14 @@ func (q *request) put() error {
 	if q.r.Header.Get("Content-Range") != "" { // RFC 9110 §14.5: never store a part as the whole
 		return &refusal{http.StatusBadRequest, errBadRequest}
 	}
+	expected, _ := strconv.ParseInt(q.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the Finder sends no other length
+	return q.store(func(opt space.PutOptions) (space.Answer, error) {
+		return q.fs.Put(q.r.Context(), q.path, space.Expect(q.r.Body, expected), opt)
+	})
+}
+
+// store has put give the file its new content, as the headers of the request want it.
+func (q *request) store(put func(space.PutOptions) (space.Answer, error)) error {
 	opt, err := q.putOptions()
 	if err != nil {
 		return err
@@ -27,15 +35,14 @@ func (q *request) put() error {
 	if err := q.guard(target{path: q.path, member: errors.Is(err, space.ErrNotFound)}); err != nil {
 		return err
 	}
-	expected, _ := strconv.ParseInt(q.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the Finder sends no other length
-	a, err := q.fs.Put(q.r.Context(), q.path, space.Expect(q.r.Body, expected), opt)
+	a, err := put(opt)
 	if err != nil {
 		return err
 	}
 	if !opt.ModTime.IsZero() {
 		q.w.Header().Set("X-OC-Mtime", "accepted")
 	}
-	return q.done(a, a.Created)
+	return q.done(q.path, a, a.Created)
 }
 
 // putOptions reads the headers of a PUT.
@@ -46,6 +53,9 @@ func (q *request) putOptions() (opt space.PutOptions, err error) {
 	}
 	if opt.ModTime, err = ocTime(head.Get("X-OC-Mtime")); err != nil {
 		return opt, err
+	}
+	if made, ok := ParseDate(head.Get("X-OC-Ctime")); ok {
+		opt.Made = made
 	}
 	opt.Exact = true // what is answered as stored must be found at its address
 	opt.Size = q.r.ContentLength
@@ -101,7 +111,7 @@ func (q *request) mkcol() error {
 	if err != nil {
 		return err
 	}
-	return q.done(a, true)
+	return q.done(q.path, a, true)
 }
 
 func (q *request) remove() error {
@@ -118,7 +128,7 @@ func (q *request) remove() error {
 		return err
 	}
 	a.Info = space.Info{}
-	return q.done(a, false)
+	return q.done(q.path, a, false)
 }
 
 // destination reads where a COPY or MOVE goes, and whether it may replace what is there.
@@ -127,7 +137,7 @@ func (q *request) destination() (to string, overwrite bool, err error) {
 	if err != nil || u.Path == "" {
 		return "", false, &refusal{http.StatusBadRequest, errBadRequest}
 	}
-	if u.Host != "" && !sameHost(u.Host, q.r.Host) {
+	if q.elsewhere(u) {
 		return "", false, &refusal{http.StatusBadGateway, errBadRequest}
 	}
 	name, _, to, err := q.resolve(u.Path)
@@ -140,6 +150,11 @@ func (q *request) destination() (to string, overwrite bool, err error) {
 		return "", false, &refusal{http.StatusForbidden, space.ErrExists}
 	}
 	return to, q.r.Header.Get("Overwrite") != "F", nil
+}
+
+// elsewhere reports whether an address is that of another server. Below a mount only its path counts: proxies rename hosts.
+func (q *request) elsewhere(u *url.URL) bool {
+	return q.mount == nil && u.Host != "" && !sameHost(u.Host, q.r.Host)
 }
 
 // sameHost compares two hosts as programs write them: some add the port that is meant anyway.
@@ -165,7 +180,7 @@ func (q *request) copy() error {
 		return err
 	}
 	a, err := q.fs.Copy(q.r.Context(), q.path, to, space.CopyOptions{WriteOptions: opt, Overwrite: overwrite, Shallow: depth == "0"})
-	return q.moved(a, err)
+	return q.moved(to, a, err)
 }
 
 func (q *request) move() error {
@@ -185,11 +200,11 @@ func (q *request) move() error {
 		return err
 	}
 	a, err := q.fs.Move(q.r.Context(), q.path, to, space.MoveOptions{WriteOptions: opt, Overwrite: overwrite})
-	return q.moved(a, err)
+	return q.moved(to, a, err)
 }
 
 // moved answers a COPY or MOVE, whose refusals have statuses of their own (RFC 4918 §9.8.5, §9.9.4).
-func (q *request) moved(a space.Answer, err error) error {
+func (q *request) moved(to string, a space.Answer, err error) error {
 	switch {
 	case errors.Is(err, space.ErrExists):
 		return &refusal{http.StatusPreconditionFailed, err}
@@ -198,5 +213,5 @@ func (q *request) moved(a space.Answer, err error) error {
 	case err != nil:
 		return err
 	}
-	return q.done(a, a.Created)
+	return q.done(to, a, a.Created)
 }

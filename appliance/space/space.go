@@ -6,7 +6,6 @@ import (
 	"context"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/provision/ident"
@@ -40,9 +39,20 @@ type History interface {
 	Removed(ctx context.Context, from string, limit int) ([]catalog.Removed, error)
 }
 
+// Finder reads across directories.
+type Finder interface {
+	// Find returns up to limit entries below a directory, the newest first; more says that there may be others.
+	Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.Found, more bool, err error)
+	// Locate returns the entry whose node begins with some bytes, catalog.ErrNotFound when none does.
+	Locate(ctx context.Context, prefix []byte) (catalog.Found, error)
+	// Size returns the bytes of a file, or of all files below a directory.
+	Size(ctx context.Context, path string) (int64, error)
+}
+
 // Store is a space as this box has it: its own replica, or one elsewhere.
 type Store interface {
 	Names
+	Finder
 	History
 	// Upload stores the bytes of r durably, here or else in other houses, in bounded memory.
 	Upload(ctx context.Context, r io.Reader) (manifest.Content, error)
@@ -247,7 +257,7 @@ func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, m
 	}
 	infos := make([]Info, len(found))
 	for i, x := range found {
-		infos[i] = infoOf("/"+strings.TrimPrefix(x.Path, "/"), x.Entry)
+		infos[i] = infoOfFound(x)
 	}
 	return infos, more, nil
 }

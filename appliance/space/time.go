@@ -17,6 +17,30 @@ import (
 // which gives the file another time need not know of it.
 const timeProp = "redhen:modified" // → "CATALOG OWN", both in milliseconds
 
+// MadeProp is the property that has the time at which a program says a file was made, in
+// milliseconds from 1970 on.
+const MadeProp = "redhen:made"
+
+// Made returns when a file was made, as its program said or as it came here.
+func (i Info) Made() time.Time {
+	if ms, err := strconv.ParseInt(string(i.Props[MadeProp]), 10, 64); err == nil {
+		return time.UnixMilli(ms)
+	}
+	return i.Created
+}
+
+// times returns the properties for those times of a Put that the catalog has no place for.
+func (o PutOptions) times(stored int64) map[string][]byte {
+	props := map[string][]byte{}
+	if early(o.ModTime) {
+		props = withTime(nil, stored, o.ModTime)
+	}
+	if !o.Made.IsZero() {
+		props[MadeProp] = strconv.AppendInt(nil, o.Made.UnixMilli(), 10)
+	}
+	return props
+}
+
 // The years that every program can write down.
 var (
 	firstTime = time.Date(1, 1, 2, 0, 0, 0, 0, time.UTC)

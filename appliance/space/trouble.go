@@ -43,6 +43,14 @@ var (
 	ErrListDamaged = errors.New("the list is damaged")
 	// ErrUnreachable: no box that holds the space answers.
 	ErrUnreachable = errors.New("no copy in reach")
+	// ErrBehind: this box may lack what the program that asks has seen at another.
+	ErrBehind = errors.New("may be behind")
+	// ErrUnsettled: it is kept in this house alone, and the program must not count on it yet.
+	ErrUnsettled = errors.New("in one house so far")
+	// ErrParts: the parts of a file do not follow each other, or do not add up.
+	ErrParts = errors.New("parts do not fit")
+	// ErrBusy: too many files are arriving in this moment.
+	ErrBusy = errors.New("too many uploads")
 	// ErrOwed: the bytes of this version are at no box in reach.
 	ErrOwed = errors.New("bytes not in reach")
 	// ErrRotten: nor will they be, since the circle has no other box.
@@ -102,6 +110,9 @@ func ExplainIn(w *words.Words, err error) Trouble {
 	return said(w, http.StatusInternalServerError, "inside")
 }
 
+// Said returns the words of a trouble that is no error of this package, by its code.
+func Said(w *words.Words, status int, code string) Trouble { return said(w, status, code) }
+
 func said(w *words.Words, status int, code string, pairs ...any) Trouble {
 	key := "trouble." + code
 	t := Trouble{Status: status, What: w.Say(key+".what", pairs...), Lost: w.Say("trouble.unchanged"), Do: w.Say(key + ".do")}
@@ -136,6 +147,10 @@ func troubles() []trouble {
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
 		{ErrListDamaged, http.StatusServiceUnavailable, "list-damaged"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
+		{ErrBehind, http.StatusServiceUnavailable, "behind"},
+		{ErrUnsettled, http.StatusServiceUnavailable, "unsettled"},
+		{ErrParts, http.StatusConflict, "parts"},
+		{ErrBusy, http.StatusServiceUnavailable, "busy"},
 		{ErrRotten, http.StatusServiceUnavailable, "rotten"},
 		{ErrOwed, http.StatusServiceUnavailable, "owed"},
 		{ErrNotDirectory, http.StatusConflict, "not-a-folder"},

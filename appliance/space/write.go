@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type PutOptions struct {
 	IfNoneMatch []string
 	// ModTime is the file's own time; zero means now.
 	ModTime time.Time
+	// Made is when the file was first made, as its program says; zero means that it does not say.
+	Made time.Time
 	// Size is the announced length; a shorter body is ErrCut. Zero or less: not announced.
 	Size int64
 	// Props replace the dead properties; none keep them.
@@ -175,6 +178,21 @@ func (f *FS) orRoot(ctx context.Context, p string) (slot, error) {
 // a directory, which must. The version that the path has when Put begins is the one
 // the author is taken to have seen: if someone else writes while the bytes arrive, both are kept.
 func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (Answer, error) {
+	return f.put(ctx, p, opt, func() (manifest.Content, error) {
+		if err := f.Fits(ctx, max(opt.Size, Expected(r))); err != nil {
+			return manifest.Content{}, err
+		}
+		return f.upload(ctx, r, opt.Size)
+	})
+}
+
+// PutKept is Put for bytes that Keep has stored.
+func (f *FS) PutKept(ctx context.Context, p string, c manifest.Content, opt PutOptions) (Answer, error) {
+	return f.put(ctx, p, opt, func() (manifest.Content, error) { return c, nil })
+}
+
+// put asks for the content when nothing that is known here speaks against it.
+func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (manifest.Content, error)) (Answer, error) {
 	s, err := f.slot(ctx, p)
 	if err != nil {
 		return Answer{}, err
@@ -189,19 +207,16 @@ func (f *FS) Put(ctx context.Context, p string, r io.Reader, opt PutOptions) (An
 		}
 		op.Node, op.Base = s.entry.Node, s.entry.Version
 	}
-	if early(opt.ModTime) {
+	if times := opt.times(op.ModTime); len(times) > 0 {
 		if len(op.Props) == 0 && s.entry != nil {
-			op.Props, op.Only = s.entry.Props, []string{timeProp}
+			op.Props, op.Only = s.entry.Props, slices.Sorted(maps.Keys(times))
 		}
-		op.Props = withTime(op.Props, op.ModTime, opt.ModTime)
+		op.Props = changed(op.Props, times)
 	}
 	if err := f.condition(ctx, s, opt, &op); err != nil {
 		return Answer{}, err
 	}
-	if err := f.Fits(ctx, max(opt.Size, Expected(r))); err != nil {
-		return Answer{}, err
-	}
-	c, err := f.upload(ctx, r, opt.Size)
+	c, err := content()
 	if err != nil {
 		return Answer{}, err
 	}

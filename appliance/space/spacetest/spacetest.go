@@ -152,6 +152,38 @@ func (s *Store) Search(_ context.Context, text string, limit int) (found []catal
 	return found, len(found) >= limit, nil
 }
 
+// Find implements space.Store.
+func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.Found, more bool, err error) {
+	dir, err := s.Stat(ctx, path)
+	if err == nil {
+		s.view(func(v catalog.View) { found = v.Find(dir.Node, q, limit) })
+	}
+	return found, len(found) >= limit, err
+}
+
+// Locate implements space.Store.
+func (s *Store) Locate(_ context.Context, prefix []byte) (found catalog.Found, err error) {
+	var ok bool
+	if s.view(func(v catalog.View) { found, ok = v.Locate(prefix) }); !ok {
+		err = catalog.ErrNotFound
+	}
+	return found, err
+}
+
+// Size implements space.Store.
+func (s *Store) Size(ctx context.Context, path string) (int64, error) {
+	e, err := s.Stat(ctx, path)
+	if err != nil || !e.IsDir {
+		return e.Size, err
+	}
+	var size int64
+	below, _, err := s.Find(ctx, path, catalog.Query{}, 1<<20)
+	for _, x := range below {
+		size += x.Entry.Size
+	}
+	return size, err
+}
+
 // Locks implements space.Store.
 func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
 	now := s.Now().UnixMilli()

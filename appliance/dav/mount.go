@@ -1,0 +1,52 @@
+package dav
+
+import (
+	"net/http"
+	"strings"
+
+	"redhen/appliance/space"
+	"redhen/raftnode/manifest"
+)
+
+// Mount is one space below a path of another door, which has let the request in and answers its errors (see Explain).
+type Mount struct {
+	// Roots are the URL paths of the top folder, without a slash at the end; first the one by which the request came.
+	Roots []string
+	Files *space.FS
+	// Wrote hears of a write that was meant for a path, before it is answered; its error is answered instead.
+	Wrote func(path string, a space.Answer) error
+}
+
+// Inside returns the clean path in the space that a URL path names; space.ErrNotFound when it lies outside.
+func (m *Mount) Inside(urlPath string) (string, error) {
+	for _, root := range m.Roots {
+		if rest, ok := strings.CutPrefix(urlPath, root); ok && (rest == "" || rest[0] == '/') {
+			return space.Clean(rest)
+		}
+	}
+	return "", space.ErrNotFound
+}
+
+// Serve answers a request below a mount.
+func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, m *Mount) error {
+	return h.below(w, r, m).serve()
+}
+
+// Name answers a request that gives kept bytes the path p, with the conditions and times of a PUT.
+func (h *Handler) Name(w http.ResponseWriter, r *http.Request, m *Mount, p string, c manifest.Content) error {
+	q := h.below(w, r, m)
+	q.path = p
+	return q.store(func(opt space.PutOptions) (space.Answer, error) { return q.fs.PutKept(r.Context(), p, c, opt) })
+}
+
+func (h *Handler) below(w http.ResponseWriter, r *http.Request, m *Mount) *request {
+	return &request{h: h, w: w, r: r, account: m.Files.Account(), fs: m.Files, mount: m}
+}
+
+// prefix is the URL path in front of the request's space, which has no name below a mount.
+func (q *request) prefix() string {
+	if q.mount != nil {
+		return q.mount.Roots[0]
+	}
+	return q.h.cfg.Prefix
+}
