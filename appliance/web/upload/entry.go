@@ -67,7 +67,10 @@ func (e *entry) keep(ctx context.Context, run *run, r *io.PipeReader, half *mani
 		before = &lostReader{r: old}
 		all = io.MultiReader(before, r)
 	}
-	c, err := e.store.Keep(ctx, space.Expect(all, e.file.Size))
+	if e.file.Size != Endless {
+		all = space.Expect(all, e.file.Size)
+	}
+	c, err := e.store.Keep(ctx, all)
 	var answer space.Answer
 	whole := err == nil && c.Size == e.file.Size
 	if whole {
@@ -125,6 +128,16 @@ func (e *entry) giveWay() bool {
 		<-run.over
 	}
 	return true
+}
+
+// kept returns what is here of an upload that has given way.
+func (e *entry) kept() (c manifest.Content, err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.half != nil {
+		c = *e.half
+	}
+	return c, e.err
 }
 
 // end gives an upload up.

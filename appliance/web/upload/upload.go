@@ -13,6 +13,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -63,13 +64,16 @@ type File struct {
 	Owner ident.AccountID
 	// Space and Path are where it goes; Path is clean.
 	Space, Path string
-	// Size in bytes.
+	// Size in bytes, or Endless.
 	Size int64
 	// Modified is the file's own time, in milliseconds.
 	Modified int64
 	// Key tells apart what is alike in all that: phones call many photos image.jpg.
 	Key string
 }
+
+// Endless is the Size of a file whose end only its sender knows: the store never names it. See Rest.
+const Endless = math.MaxInt64
 
 // Uploads are those of a box. They are safe for concurrent use.
 type Uploads struct {
@@ -246,6 +250,19 @@ func (u *Uploads) crowded(owner ident.AccountID) (rival *entry, full bool) {
 		return nil, true
 	}
 	return rival, true
+}
+
+// Rest has the store finish what is here of an upload, and returns it. It is kept until Stop;
+// more pieces may follow. ErrElsewhere while one arrives.
+func (u *Uploads) Rest(owner ident.AccountID, id string) (manifest.Content, error) {
+	e, err := u.find(owner, id)
+	if err != nil {
+		return manifest.Content{}, err
+	}
+	if !e.giveWay() {
+		return manifest.Content{}, ErrElsewhere
+	}
+	return e.kept()
 }
 
 // Stop gives an upload up; nothing of it is seen.
