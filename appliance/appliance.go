@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/api"
 	"redhen/appliance/boxkey"
 	"redhen/appliance/circle"
+	"redhen/appliance/cloud"
 	"redhen/appliance/drill"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/home"
@@ -135,6 +136,8 @@ type Appliance struct {
 	socket   net.Listener     // of programs on this machine
 	http     net.Listener     // of people; nil = none
 	pages    *web.Server      // nil without http
+	apps     *cloud.Door      // nil without http
+	shared   shared           // by the pages and the apps
 	tongues  *tongue.Tongues  // in which language people are spoken to
 	public   public           // the circle's name in the world
 	updater  *update.Updater  // nil where it takes no releases

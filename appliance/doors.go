@@ -58,8 +58,10 @@ func (a *Appliance) openDoors() (err error) {
 	if a.cfg.HTTP == "" {
 		return nil
 	}
+	a.shared = newShared()
 	cfg := web.Config{
-		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
+		Organizer: a.shared.organizer,
+		Box:       a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
@@ -81,6 +83,7 @@ func (a *Appliance) openDoors() (err error) {
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
 	}
+	a.apps = a.appsDoor()
 	return nil
 }
 
@@ -138,6 +141,7 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 	}
 	serve(a.socket, a.localGate(a.localDoor()))
 	if a.http != nil {
+		defer a.shared.uploads.Close()
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
 		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
 		group.Go(func() error { return a.pages.Run(ctx) })
@@ -223,7 +227,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
 	return a.publicGate(a.recalled(ctx, &nameDoor{
-		names: a.public.domain.Names, held: a.public.certs.Has, next: folderProgramsTo(davDoor, mux), soon: http.HandlerFunc(a.pages.Soon),
+		names: a.public.domain.Names, held: a.public.certs.Has, next: a.apps.Before(folderProgramsTo(davDoor, mux)), soon: http.HandlerFunc(a.pages.Soon),
 	}))
 }
 

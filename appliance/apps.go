@@ -1,0 +1,103 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+
+	"redhen/appliance/account"
+	"redhen/appliance/cloud"
+	"redhen/appliance/cloud/seen"
+	"redhen/appliance/organizer"
+	"redhen/appliance/preview"
+	"redhen/appliance/space"
+	"redhen/appliance/web/page"
+	"redhen/appliance/web/upload"
+	"redhen/raftnode"
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/directory"
+)
+
+// shared is what the pages and the apps have one of, so that its bounds hold for the box.
+type shared struct {
+	uploads   *upload.Uploads
+	previews  *preview.Maker
+	organizer *organizer.Organizer
+}
+
+func newShared() shared {
+	return shared{upload.New(nil), preview.New(preview.Config{}), organizer.New()}
+}
+
+// appsDoor is for the apps that people have already.
+func (a *Appliance) appsDoor() *cloud.Door {
+	return cloud.New(cloud.Config{
+		People: appUsers{a}, Devices: a.circle, Notices: a.pages.Notices, Purge: a.purge,
+		Uploads: a.shared.uploads, Previews: a.shared.previews, Organizer: a.shared.organizer, Tongues: a.tongues, Now: a.now, Logger: a.log,
+	})
+}
+
+// appUsers finds people by the passwords of their apps.
+type appUsers struct{ a *Appliance }
+
+// Person returns whose password it is. An app forgets a password that it hears is wrong: a box that
+// may not have heard of a device yet does not say so.
+func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Person, error) {
+	id, err := u.a.accounts.CheckPassword(ctx, name, password)
+	if errors.Is(err, account.ErrWrong) && account.IsDevicePassword(password) && u.a.node.Apart() {
+		err = raftnode.ErrApart
+	}
+	if err != nil {
+		return cloud.Person{}, err
+	}
+	var acc directory.Account
+	if err := u.a.node.Directory(func(v directory.View) error {
+		acc, _ = v.Account(id)
+		return v.Err()
+	}); err != nil {
+		return cloud.Person{}, err
+	}
+	files, err := u.a.spaces().Space(ctx, id, acc.Name)
+	return cloud.Person{
+		ID: id, Login: acc.Name, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
+	}, err
+}
+
+// purge removes for good what a person has removed. What they put into albums stays there.
+func (a *Appliance) purge(ctx context.Context, who cloud.Person, node catalog.NodeID) error {
+	question, err := a.trash().Ask(ctx, who.ID, who.Login, node)
+	if err != nil {
+		return err
+	}
+	return a.trash().End(ctx, question, nil)
+}
+
+// marks is a space of the node as package seen asks it.
+type marks struct{ space *raftnode.Space }
+
+var _ seen.Space = marks{}
+
+// Barrier does not wait for houses that are known to be away.
+func (m marks) Barrier(ctx context.Context) error {
+	if m.space.Apart() {
+		return space.ErrBehind
+	}
+	return m.space.Barrier(ctx)
+}
+
+// Shown returns the mark as text.
+func (m marks) Shown(ctx context.Context) (string, bool, error) {
+	mark, err := m.space.Shown(ctx)
+	return mark.String(), mark.Open(), err
+}
+
+// Has takes a text that is no mark for a lost one.
+func (m marks) Has(ctx context.Context, text string) error {
+	mark, err := raftnode.ParseMark(text)
+	if err != nil {
+		return seen.ErrLost
+	}
+	if err = m.space.Has(ctx, mark); errors.Is(err, raftnode.ErrMarkLost) {
+		return seen.ErrLost
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+// Package cloud is the door for the apps that people have already: those of Nextcloud and ownCloud, and the
+// calendars and address books of phones and computers. It answers what they ask for, and becomes no Nextcloud:
+// all else is refused in a form that they survive. It only translates to package space.
+//
+// DESIGN.md has the addresses, and the table of programs and what was tried with each.
+package cloud
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"redhen/appliance/cloud/caldav"
+	"redhen/appliance/cloud/parts"
+	"redhen/appliance/cloud/seen"
+	"redhen/appliance/dav"
+	"redhen/appliance/organizer"
+	"redhen/appliance/preview"
+	"redhen/appliance/space"
+	"redhen/appliance/status"
+	"redhen/appliance/tongue"
+	"redhen/appliance/web/upload"
+	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
+)
+
+// Person is whose request it is.
+type Person struct {
+	ID              ident.AccountID
+	Login, FullName string
+	// Space is their own, Files their view of it, and Marks how much of it this box knows.
+	Space ident.ShardID
+	Files *space.FS
+	Marks seen.Space
+}
+
+// People says who asks.
+type People interface {
+	// Person returns whose password it is, with the errors of account.Accounts.CheckPassword.
+	Person(ctx context.Context, name, password string) (Person, error)
+}
+
+// Devices are the passwords of apps; *circle.Circle has them.
+type Devices interface {
+	LetAppIn(ctx context.Context, login, userAgent string) (password string, err error)
+	EndDevice(ctx context.Context, login, password string) error
+}
+
+// Config is what the door stands on. All but the last group is needed.
+type Config struct {
+	People    People
+	Devices   Devices
+	Uploads   *upload.Uploads
+	Previews  *preview.Maker
+	Organizer *organizer.Organizer
+	// Notices returns what a person must know, in the language of the request's context.
+	Notices func(r *http.Request, who ident.AccountID, login string) ([]status.Notice, error)
+	// Purge removes a removed thing for good, or all of them for catalog.Root.
+	Purge func(ctx context.Context, who Person, node catalog.NodeID) error
+
+	Tongues *tongue.Tongues  // nil leaves the language to the apps
+	Now     func() time.Time // nil: time.Now
+	Logger  *slog.Logger     // hears of faults of this box; nil: none
+}
+
+// Door is the door. It is safe for concurrent use.
+type Door struct {
+	cfg    Config
+	dav    *dav.Handler
+	caldav *caldav.Door
+	parts  *parts.Files
+}
+
+// New returns the door.
+func New(cfg Config) *Door {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Door{cfg, dav.New(dav.Config{Tongues: cfg.Tongues, Logger: cfg.Logger}), caldav.New(cfg.Organizer), parts.New(cfg.Uploads)}
+}
+
+// Before returns a handler that answers the apps, and leaves all other requests to next.
+func (d *Door) Before(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		q := &request{Door: d, w: w, r: r, path: path.Clean("/" + r.URL.Path)}
+		answer := q.route()
+		if answer == nil {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		w.Header().Set("Cache-Control", "no-store")
+		if err := answer(); err != nil {
+			q.fail(err)
+		}
+	})
+}
+
+// route returns what answers the request, nil when it is not for this door.
+func (q *request) route() func() error {
+	switch {
+	case q.path == "/status.php":
+		return q.status
+	case q.path == "/.well-known/caldav", q.path == "/.well-known/carddav":
+		return q.leadTo(davRoot+"/", http.StatusMovedPermanently)
+	case q.below("/remote.php"), q.below("/principals"), q.asksForPrincipal():
+		return q.remote
+	case q.below("/ocs"):
+		return q.ocs
+	case q.below("/index.php") && !q.below("/index.php/login/v2"): // those are pages
+		return q.index
+	}
+	return nil
+}
+
+// errUnknown is for what redhen does not have.
+var errUnknown = errors.New("cloud: not here")
+
+// index answers below /index.php.
+func (q *request) index() error {
+	switch rest := strings.TrimPrefix(q.path, "/index.php"); {
+	case rest == "/204": // without it Android believes to be behind a hotel's log-in page, and sends nothing
+		q.w.WriteHeader(http.StatusNoContent)
+		return nil
+	case rest == "":
+		return q.leadTo("/", http.StatusFound)()
+	case space.Within(rest, "/settings"): // ownCloud sends people there for a password
+		return q.leadTo("/me", http.StatusFound)()
+	case rest == "/core/preview", rest == "/core/preview.png", space.Within(rest, thumbnails):
+		return q.loggedIn(q.preview)
+	}
+	return errUnknown
+}
+
+func (q *request) leadTo(to string, status int) func() error {
+	return func() error {
+		http.Redirect(q.w, q.r, to, status)
+		return nil
+	}
+}

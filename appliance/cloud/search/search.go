@@ -1,0 +1,125 @@
+// Package search answers the basicsearch of RFC 5323 as far as the apps ask it: by type, time, name,
+// file id and favourite. The catalog narrows down; then each file is held against the whole condition.
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/space"
+	"redhen/raftnode/catalog"
+)
+
+// maxFound bounds an answer; the phones ask for the next page by the time of the last file.
+const maxFound = 10_000
+
+// Files is where a search looks.
+type Files struct {
+	*space.FS
+	// ByID returns the file with an id of the apps, space.ErrNotFound when there is none.
+	ByID func(ctx context.Context, id string) (space.Info, error)
+}
+
+// Search is one question.
+type Search struct {
+	// Scope is the href of the folder, as the app wrote it.
+	Scope string
+	Asked davxml.Asked
+
+	where       condition
+	shallow     bool // only what is in the folder itself
+	oldestFirst bool
+	skip, limit int
+}
+
+// errUnknown refuses what no app is known to ask.
+func errUnknown() error { return &davxml.Refusal{Status: http.StatusBadRequest} }
+
+// Read reads a searchrequest.
+func Read(request *davxml.Element) (*Search, error) {
+	basic := request.Child(davxml.DAV, "basicsearch")
+	scope := basic.Child(davxml.DAV, "from").Child(davxml.DAV, "scope")
+	where, err := read(basic.Child(davxml.DAV, "where").First())
+	if err != nil || scope == nil {
+		return nil, errUnknown()
+	}
+	s := &Search{
+		Scope: scope.Child(davxml.DAV, "href").Text(), Asked: davxml.AskedIn(basic.Child(davxml.DAV, "select")),
+		where: where, shallow: scope.Child(davxml.DAV, "depth").Text() == "1", limit: maxFound,
+	}
+	order := basic.Child(davxml.DAV, "orderby").Child(davxml.DAV, "order")
+	s.oldestFirst = order != nil && order.Child(davxml.DAV, "descending") == nil
+	limit := basic.Child(davxml.DAV, "limit")
+	if n, err := strconv.Atoi(limit.Child(davxml.DAV, "nresults").Text()); err == nil && n > 0 {
+		s.limit = min(n, maxFound)
+	}
+	if n, err := strconv.Atoi(limit.Child("https://github.com/icewind1991/SearchDAV/ns", "firstresult").Text()); err == nil {
+		s.skip = min(max(n, 0), 100*maxFound)
+	}
+	return s, nil
+}
+
+// Favourites is the search for all that has a star.
+func Favourites(asked davxml.Asked) *Search {
+	return &Search{Asked: asked, where: favourite(true), limit: maxFound}
+}
+
+// In returns what is found below a clean path, by its time.
+func (s *Search) In(ctx context.Context, files Files, dir string) (found []space.Info, _ error) {
+	enough := s.skip + s.limit
+	for info, err := range s.candidates(ctx, files, dir) {
+		if err != nil {
+			return nil, err
+		}
+		if in, _ := space.Split(info.Path); !space.Within(in, dir) || s.shallow && in != dir || !s.where.holds(info) {
+			continue
+		}
+		if found = append(found, info); len(found) == enough && !s.oldestFirst {
+			break
+		}
+		if len(found) == 2*enough {
+			found = slices.Delete(found, 0, enough)
+		}
+	}
+	if s.oldestFirst {
+		slices.Reverse(found)
+	}
+	return found[min(s.skip, len(found)):min(enough, len(found))], nil
+}
+
+// candidates goes through all that may be found, the newest first.
+func (s *Search) candidates(ctx context.Context, files Files, dir string) iter.Seq2[space.Info, error] {
+	var some []space.Info
+	var err error
+	switch w := s.where; {
+	case w.id != "":
+		var one space.Info
+		if one, err = files.ByID(ctx, w.id); err == nil {
+			some = append(some, one)
+		} else if errors.Is(err, space.ErrNotFound) {
+			err = nil
+		}
+	case strings.TrimSpace(w.text) != "":
+		some, _, err = files.Search(ctx, w.text, maxFound)
+		slices.SortFunc(some, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
+	default:
+		return files.Find(ctx, dir, catalog.Query{Endings: w.endings, From: w.from, Until: w.until, Prop: w.prop, Dirs: w.endings == nil})
+	}
+	return func(yield func(space.Info, error) bool) {
+		if err != nil {
+			yield(space.Info{}, err)
+		}
+		for _, info := range some {
+			if !yield(info, nil) {
+				return
+			}
+		}
+	}
+}

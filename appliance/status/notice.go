@@ -1,0 +1,35 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Notice is something that a person must know although they do not look at the pages.
+type Notice struct {
+	// Key is the same as long as it is the same matter, whatever the language and the day.
+	Key string
+	// Head and Text are the sentences of the page that has the Path.
+	Head, Text, Path string
+	// Since is zero when it is not known.
+	Since time.Time
+}
+
+// noticeSilence is how long a house may be silent before people are bothered with it: somebody may be on holiday.
+const noticeSilence = 7 * 24 * time.Hour
+
+// Notices picks from the faults that a person is told those that must not wait for their next visit.
+func (r Report) Notices(told []Fault) (list []Notice) {
+	alike := map[string]int{}
+	for _, f := range told {
+		if f.Weight == Note && f.Code != CodeDiskErrors && (!silence(f.Code) || r.Time.Sub(f.Since) < noticeSilence) {
+			continue
+		}
+		key := fmt.Sprint(f.Code, f.Spaces)
+		alike[key]++
+		text := strings.Join(strings.Fields(f.Lost+" "+f.Heals+" "+f.Do), " ")
+		list = append(list, Notice{fmt.Sprint(key, alike[key]), f.What, text, "/#faults", f.Since})
+	}
+	return list
+}
