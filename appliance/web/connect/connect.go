@@ -3,6 +3,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"net/netip"
@@ -57,6 +58,8 @@ type Pages struct {
 	Status  Reports
 	// World returns the public name of the circle, empty while none works.
 	World func() string
+	// Near returns the start of addresses that others in this house can open; it may be empty.
+	Near func(*page.Request) string
 }
 
 // Routes lists what people who are logged in may open, and send. See also ServeApp.
@@ -113,7 +116,10 @@ func (p *Pages) reachOf(q *page.Request, w way) reach {
 	case (w == phone || w == calendar) && strings.HasSuffix(host, ".local") && number != "":
 		r.Address, r.Number = number, true
 	default:
-		_, err := netip.ParseAddr(host)
+		if w == phone { // which is not the machine that says "localhost"
+			r.Address = cmp.Or(p.Near(q), r.Address)
+		}
+		_, err := netip.ParseAddr(page.HostOf(strings.TrimPrefix(r.Address, "http://")))
 		r.Number = err == nil
 	}
 	if w == folder {
