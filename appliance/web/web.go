@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
+	"redhen/appliance/web/agenda"
 	"redhen/appliance/web/care"
 	"redhen/appliance/web/connect"
 	"redhen/appliance/web/files"
@@ -312,7 +313,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -372,6 +373,7 @@ func (s *Server) routes() {
 	s.open("GET /{$}", (*request).front)
 	s.member("GET /live/home", (*request).liveHome)
 	s.mount(s.files.Routes())
+	s.mount((&agenda.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
 
 	s.member("GET /circle", (*request).circlePage)
 	s.member("GET /circle/help", (*request).helpPage)

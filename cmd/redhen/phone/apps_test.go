@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+	"time"
+
+	"github.com/chromedp/chromedp"
 )
 
 // connects gives a password to a computer, a code to a phone, and a yes to an app.
@@ -58,4 +61,20 @@ func (p *phone) appSends(address string, answer any) {
 	if err := json.NewDecoder(res.Body).Decode(answer); err != nil {
 		p.t.Fatalf("%s: %v", res.Status, err)
 	}
+}
+
+// plans brings in a calendar and a contact, and looks at both.
+func (p *phone) plans(base string) {
+	p.t.Helper()
+	today := time.Now().Format("20060102")
+	export := "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:choir\nSUMMARY:Choir\nLOCATION:Village hall\nDTSTART:" + today + "T190000\nRRULE:FREQ=DAILY\nEND:VEVENT\n" +
+		"BEGIN:VEVENT\nUID:soon\nSUMMARY:Dentist\nDTSTART:soon\nEND:VEVENT\nEND:VCALENDAR\n" +
+		"BEGIN:VCARD\nVERSION:3.0\nFN:Clara Hill\nTEL;TYPE=CELL:+44 7700 900123\nEMAIL:clara@example.org\nEND:VCARD\n"
+	p.visits(base, "import", "/import", "Where do I get the file?")
+	p.do("choose the file", chromedp.SetUploadFiles("#f-export", []string{textFile(p.t, "export.ics", export)}))
+	p.tap("Bring it in")
+	p.sees("1 appointment and 1 contact are here.", "Dentist")
+	p.look("imported")
+	p.visits(base, "week", "/calendar?day="+time.Now().AddDate(0, 0, 7).Format(time.DateOnly), "Village hall")
+	p.visits(base, "contacts", "/contacts", "+44 7700 900123")
 }

@@ -82,6 +82,7 @@ func (p *phone) tours(at *house) {
 	p.look("help-link")
 	link := p.readCode()
 	p.connects(base)
+	p.plans(base)
 	p.visits(base, "reset", strings.TrimPrefix(link, base), "Choose a new password")
 }
 

@@ -151,6 +151,14 @@ for (const box of document.querySelectorAll("[data-copy]")) {
   box.append(button);
 }
 
+// The week is told by the clock of whoever reads it, which only the browser knows.
+const week = document.querySelector("[data-zone]");
+const zone = `redhen_zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
+if (week && !document.cookie.split("; ").includes(zone)) {
+  document.cookie = `${zone}; path=/calendar; max-age=31536000; samesite=lax`;
+  if (document.cookie.includes(zone) && !zone.endsWith(`=${week.dataset.zone}`)) location.reload();
+}
+
 // One menu at a time; a tap elsewhere closes it.
 document.addEventListener("click", (event) => {
   for (const menu of document.querySelectorAll("details.menu[open]")) {

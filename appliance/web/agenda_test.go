@@ -1,0 +1,202 @@
+package web
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// ics is a calendar; each event is its title and then its lines, with | between them.
+func ics(events ...string) string {
+	var b strings.Builder
+	for i, e := range events {
+		fmt.Fprintf(&b, "BEGIN:VEVENT\nUID:%d-%.3s\nSUMMARY:%s\nEND:VEVENT\n", i, e, strings.ReplaceAll(e, "|", "\n"))
+	}
+	return "BEGIN:VCALENDAR\nVERSION:2.0\n" + b.String() + "END:VCALENDAR\n"
+}
+
+func vcf(cards ...string) string {
+	var b strings.Builder
+	for _, c := range cards {
+		fmt.Fprintf(&b, "BEGIN:VCARD\nVERSION:3.0\nFN:%s\nEND:VCARD\n", strings.ReplaceAll(c, "|", "\n"))
+	}
+	return b.String()
+}
+
+func (b *browser) bringsIn(file string) string {
+	body, _ := b.upload("/import", "export", "export", file)
+	return body
+}
+
+var weekParts = regexp.MustCompile(`datetime="\d+-\d+-(\d+)"|class="time">([^<]*)</span><span class="what"><bdi>([^<]*)`)
+
+// weekOf lists what a page shows as "day time title".
+func weekOf(body string) (list []string) {
+	day := ""
+	for _, m := range weekParts.FindAllStringSubmatch(body, -1) {
+		if m[1] != "" {
+			day = m[1]
+		} else {
+			list = append(list, day+" "+m[2]+" "+m[3])
+		}
+	}
+	return list
+}
+
+func TestTheWeekHasEachEventOnItsDays(t *testing.T) {
+	w, b := ada(t)
+	b.bringsIn(ics(
+		"Choir|DTSTART:20260303T190000|DTEND:20260303T203000|RRULE:FREQ=WEEKLY",
+		"Visit|DTSTART;VALUE=DATE:20260322|DTEND;VALUE=DATE:20260325",
+		"Ferry|DTSTART:20260326T220000|DTEND:20260328T063000",
+		"Late film|DTSTART:20260325T220000|DTEND:20260326T000000",
+		"Clocks|DTSTART:20260329T000000",
+		"Too late|DTSTART:20260330T000000",
+	))
+	b.cookies["redhen_zone"] = "Europe/Berlin" // whose Sunday has 23 hours
+	body, _ := b.get("/calendar?day=2026-03-29")
+	want := []string{
+		"23 All day Visit", "24 All day Visit", "24 19:00–20:30 Choir", "25 22:00–00:00 Late film",
+		"26 from 22:00 Ferry", "27 All day Ferry", "28 until 06:30 Ferry", "29 00:00 Clocks",
+	}
+	if diff := cmp.Diff(want, weekOf(body)); diff != "" {
+		t.Error(diff)
+	}
+	has(t, body, "23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
+	file, _ := b.get(html.UnescapeString(between(between(body, "In the calendar", "</p>"), `href="`, `"`)))
+	has(t, file, "SUMMARY:Visit", "Where is this file?")
+	for _, day := range []string{"", "nonsense", "0000-01-01"} {
+		body, _ = b.get("/calendar?day=" + day)
+		has(t, body, `<li aria-current="date"`, `datetime="`+w.now().In(zone(t, "Europe/Berlin")).Format(time.DateOnly))
+	}
+}
+
+func zone(t *testing.T, name string) *time.Location {
+	t.Helper()
+	loc, err := time.LoadLocation(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return loc
+}
+
+func TestTheWeekGoesByTheReadersClock(t *testing.T) {
+	w, b := ada(t)
+	w.now = func() time.Time { return time.Now().In(zone(t, "Europe/London")) }
+	b.bringsIn(ics("Call|DTSTART:20260906T020000Z"))
+	for cookie, want := range map[string]string{
+		"": "06 03:00 Call", "../../etc/passwd": "06 03:00 Call", "America/New_York": "05 22:00 Call",
+		"America/Santiago": "05 22:00 Call", // whose Sunday has no midnight
+	} {
+		b.cookies["redhen_zone"] = cookie
+		body, _ := b.get("/calendar?day=2026-09-06")
+		if got := weekOf(body); len(got) != 1 || got[0] != want || strings.Count(body, `datetime="2026-09-06"`) != 1 {
+			t.Errorf("%q: %q, want %q", cookie, got, want)
+		}
+	}
+}
+
+func TestALookMakesNoFolders(t *testing.T) {
+	_, b := ada(t)
+	for path, want := range map[string]string{"/calendar": "No appointments yet.", "/contacts": "No contacts yet.", "/import": "Where do I get the file?"} {
+		body, _ := b.get(path)
+		has(t, body, want)
+	}
+	body, _ := b.get("/files")
+	has(t, body, "Nothing is here yet", `href="/calendar"`, `href="/contacts"`)
+}
+
+func TestContactsAreFoundAndCalled(t *testing.T) {
+	_, b := ada(t)
+	b.bringsIn(vcf("Zoe", "Jürgen Müller|TEL;TYPE=CELL:+49 (0)170 123-456|TEL;TYPE=FAX:030 999|EMAIL:j@example.org|BDAY:--02-29", "Änne|ORG:Bakery"))
+	body, _ := b.get("/contacts")
+	if a, j, z := strings.Index(body, "Änne"), strings.Index(body, "Jürgen"), strings.Index(body, "Zoe"); a < 0 || a > j || j > z {
+		t.Errorf("their order: %d, %d, %d", a, j, z)
+	}
+	has(t, html.UnescapeString(body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
+	for query, want := range map[string]string{"muller": "Jürgen", "0170+1234": "Jürgen", "bakery": "Änne", "nobody": "Nobody is found"} {
+		body, _ = b.get("/contacts?q=" + query)
+		if has(t, body, want); strings.Contains(body, "Zoe") {
+			t.Errorf("%s finds Zoe", query)
+		}
+	}
+}
+
+func TestWhatIsInCardsAndEventsStaysText(t *testing.T) {
+	_, b := ada(t)
+	const bad = `<script>"x`
+	came := b.bringsIn(ics(bad+"|DTSTART:20260303T190000|LOCATION:"+bad+"|DESCRIPTION:"+bad, bad+"|DTSTART:never") +
+		vcf(bad+"|TEL:javascript:alert(1)|TEL:*21*0900#|EMAIL:a@example.org?bcc=b@example.org"))
+	week, _ := b.get("/calendar?day=2026-03-03")
+	contacts, _ := b.get("/contacts")
+	for _, body := range []string{came, week, contacts} {
+		has(t, body, "&lt;script&gt;")
+		for _, never := range []string{"<script>", `href="javascript`, `href="tel:`, `href="mailto:a@example.org?`} {
+			if strings.Contains(body, never) {
+				t.Errorf("a page has %s", never)
+			}
+		}
+	}
+}
+
+func TestManyContactsComeInPages(t *testing.T) {
+	_, b := ada(t)
+	var cards []string
+	for i := range 260 {
+		cards = append(cards, fmt.Sprintf("%c person %d", 'A'+i/10, i))
+	}
+	has(t, b.bringsIn(vcf(cards...)), "260 contacts are here.")
+	seen := 0
+	for next := "/contacts"; next != ""; {
+		body, _ := b.get(next)
+		has(t, body, `href="/contacts?from=250">Z<`)
+		seen += strings.Count(body, " person ")
+		next = between(body, `rel="next" href="`, `"`)
+	}
+	if seen != len(cards) {
+		t.Errorf("%d are on the pages", seen)
+	}
+	for _, from := range []string{"-5", "99999", "x"} {
+		if body, code := b.get("/contacts?from=" + from); code != http.StatusOK || !strings.Contains(body, " person ") {
+			t.Errorf("from %s: %d", from, code)
+		}
+	}
+}
+
+func TestAnImportSaysWhatBecameOfIt(t *testing.T) {
+	_, b := ada(t)
+	const choir = "Choir|DTSTART:20260303T190000"
+	has(t, b.bringsIn(ics(choir, "Dentist|DTSTART:soon")), "One appointment is here.", "One could not be read", "Dentist", "Its date")
+	has(t, b.bringsIn(ics(choir, "Market|DTSTART:20260304T090000")), "2 appointments are here.", "One is new.", "One was here already.")
+	for file, want := range map[string]string{"Name,Phone\nClara,123\n": "It is a table", "\x89PNG\x00": "neither a calendar nor contacts", "PK\x03\x04 cut": "cannot be unpacked"} {
+		has(t, b.bringsIn(file), want, "Save it once more")
+	}
+	body, _ := b.upload("/import", "export")
+	has(t, body, "Please choose a file first.")
+}
+
+func TestGooglesZipKeepsItsCalendarsApart(t *testing.T) {
+	_, b := ada(t)
+	var file bytes.Buffer
+	z := zip.NewWriter(&file)
+	for _, name := range []string{"Family", "Garden"} {
+		f, _ := z.Create(name + ".ics")
+		io.WriteString(f, strings.Replace(ics(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
+	}
+	z.Close()
+	has(t, b.bringsIn(file.String()), "They are in “Family” and “Garden”.")
+	b.fields = []string{"calendar", "Garden"}
+	b.bringsIn(ics("Weeding|DTSTART:20260304T090000"))
+	body, _ := b.get("/calendar?day=2026-03-03")
+	has(t, between(body, "Weeding", "</details>"), "In the calendar “Garden”.")
+}
