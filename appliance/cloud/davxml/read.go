@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/net/html/charset"
 )
@@ -135,10 +137,18 @@ func AskedIn(e *Element) (a Asked) {
 	a.OnlyNames = e.Child(DAV, "propname") != nil
 	if prop := e.Child(DAV, "prop"); prop != nil {
 		for _, c := range prop.Children[:min(len(prop.Children), maxAsked)] {
-			if !strings.Contains(c.Name.Local, ":") { // with a colon too many it could not be written
+			if writable(c.Name) {
 				a.Names = append(a.Names, c.Name)
 			}
 		}
 	}
 	return a
+}
+
+// writable reports whether an element of an answer can have the name. Package xml reads more than that:
+// a colon too many, a digit behind the prefix, the namespaces that XML keeps for itself.
+func writable(n xml.Name) bool {
+	first, _ := utf8.DecodeRuneInString(n.Local)
+	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&
+		n.Space != "http://www.w3.org/XML/1998/namespace" && n.Space != "http://www.w3.org/2000/xmlns/"
 }
