@@ -81,6 +81,15 @@ func colourOf(info space.Info) string {
 	return colours[h.Sum32()%uint32(len(colours))]
 }
 
+// Home returns the folder that the collections of a kind are in, and makes it if need be.
+func (o *Organizer) Home(ctx context.Context, files *space.FS, kind Kind) (space.Info, error) {
+	top, err := files.ArriveFolder(ctx, "/"+string(kind))
+	if err != nil {
+		return space.Info{}, err
+	}
+	return files.Stat(ctx, top)
+}
+
 // Collections returns the calendars or the address books, in the order that the person gave them, else by
 // their titles. Where there is none it makes Personal; who may not write then gets none.
 func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind Kind) ([]Collection, error) {
