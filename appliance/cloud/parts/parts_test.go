@@ -96,10 +96,11 @@ func TestALineThatBreaksAnywhereGivesTheSameFile(t *testing.T) {
 	w := newWorld(t)
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		var text string
-		for range 5000 {
-			text += strconv.Itoa(random.Int())[:10]
+		var drawn []byte
+		for len(drawn) < 50_000 {
+			drawn = strconv.AppendInt(drawn, random.Int64(), 10)
 		}
+		text := string(drawn)
 		f := w.begin("film")
 		for at := 0; at < len(text); {
 			part := text[at:min(len(text), at+1+random.IntN(9000))]

@@ -68,7 +68,8 @@ func readOperands(e *davxml.Element) (all condition, _ error) {
 		}
 	}
 	if e.Name.Local == "not" {
-		return condition{holds: func(i space.Info) bool { return !all.holds(i) }}, nil
+		holds := all.holds
+		all = condition{holds: func(i space.Info) bool { return !holds(i) }}
 	}
 	return all, nil
 }
