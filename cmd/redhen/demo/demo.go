@@ -1,6 +1,6 @@
 // Package demo is a circle of several houses on one machine: each box a process of
 // its own, founded and paired through the local interface, with an account that has
-// some files.
+// some photos and files.
 package demo
 
 import (
@@ -236,7 +236,7 @@ func (d *demo) awaitSafe(ctx context.Context) error {
 
 // writeSamples puts the sample files through WebDAV, as a file manager does.
 func (d *demo) writeSamples(ctx context.Context) error {
-	for _, s := range samples() {
+	for _, s := range append(photos(time.Now()), samples()...) {
 		if err := d.dav(ctx, 0, s.method, s.path, s.body, nil); err != nil {
 			return err
 		}

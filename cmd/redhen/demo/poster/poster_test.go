@@ -1,0 +1,64 @@
+package poster
+
+import (
+	"bytes"
+	"image/jpeg"
+	"testing"
+	"time"
+)
+
+func TestEverySceneIsPaintedInEveryShape(t *testing.T) {
+	seen := map[string]bool{}
+	for scene := range Hen + 1 {
+		for i, size := range [][2]int{{1, 1}, {60, 40}, {30, 50}, {120, 30}} {
+			p := Picture{Scene: scene, Light: Light(int(scene)+i) % (Night + 1), Width: size[0], Height: size[1]}
+			file := p.JPEG()
+			got, err := jpeg.DecodeConfig(bytes.NewReader(file))
+			if err != nil || got.Width != p.Width || got.Height != p.Height {
+				t.Errorf("%+v is %d by %d, %v", p, got.Width, got.Height, err)
+			}
+			if i > 0 && seen[string(file)] {
+				t.Errorf("%+v looks like another", p)
+			}
+			seen[string(file)] = true
+		}
+	}
+}
+
+func TestTheSeedMakesThePicture(t *testing.T) {
+	p := Picture{Width: 48, Height: 32, Seed: 1}
+	first := p.JPEG()
+	if !bytes.Equal(p.JPEG(), first) {
+		t.Error("one seed gives two pictures")
+	}
+	if p.Seed++; bytes.Equal(p.JPEG(), first) {
+		t.Error("two seeds give one picture")
+	}
+}
+
+func TestTheAlbumHasThisDayOfOtherYearsAndNoFuture(t *testing.T) {
+	for today := time.Date(2027, 12, 1, 0, 0, 0, 0, time.UTC); today.Year() < 2029; today = today.AddDate(0, 0, 1) {
+		names, years := map[string]bool{}, map[int]bool{}
+		for _, p := range Album(today) {
+			if p.Taken.After(today) || names[p.Name()] {
+				t.Fatalf("on %v: %s is yet to come, or there twice", today, p.Name())
+			}
+			names[p.Name()] = true
+			ago := today.Year() - p.Taken.Year()
+			if ago > 0 && p.Taken.AddDate(ago, 0, 0).Sub(today).Abs() < 48*time.Hour {
+				years[ago] = true
+			}
+		}
+		if len(years) < 3 {
+			t.Fatalf("on %v: this day of %d other years, want 3", today, len(years))
+		}
+	}
+}
+
+func BenchmarkAlbum(b *testing.B) {
+	for b.Loop() {
+		for _, p := range Album(time.Now()) {
+			p.JPEG()
+		}
+	}
+}
