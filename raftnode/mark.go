@@ -128,9 +128,9 @@ func spanned(spans []span, id catalog.WriteID) bool {
 
 func (e extent) empty() bool { return e.at.Index == 0 && len(e.open) == 0 && e.only == 0 }
 
-// and returns what both say, if the history of o goes on from that of e or lies within it.
+// and returns what both say, if they are of one history.
 func (e extent) and(o extent) extent {
-	if o.at.Index > 0 && (o.at.Index >= e.at.Index || !e.at.sameEra(o.at)) {
+	if o.at.Index > 0 && cmp.Or(cmp.Compare(o.at.era, e.at.era), cmp.Compare(o.at.Index, e.at.Index)) >= 0 {
 		e.at = o.at
 	}
 	if e.only != 0 && o.only != 0 && e.only != o.only {

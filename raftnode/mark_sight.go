@@ -17,6 +17,7 @@ type sight struct {
 	rep    *replica
 	state  catalog.View
 	at     entry.Position // of the state
+	open   []span         // the writes on top that show
 	digest catalog.Digest // of the writes on top, for readers at this box
 }
 
@@ -48,16 +49,15 @@ func (v sight) point() point {
 
 // extent returns all that the sight shows. Where that is too much for a mark, the boot number stands for the outbox.
 func (v sight) extent() extent {
-	e := v.extentOf(v.writes())
+	e := extent{space: v.rep.Shard, at: v.point(), open: v.open}
 	if !e.fits() {
-		e = v.extentOf(v.tail)
-		e.only = v.rep.loop.boot
+		e.open, e.only = v.openOf(v.tail), v.rep.boot
 	}
 	return e
 }
 
-// extentOf returns the state, and those of some writes that show above it.
-func (v sight) extentOf(ws []catalog.Write) extent {
+// openOf returns those of some writes that show above the state.
+func (v sight) openOf(ws []catalog.Write) []span {
 	var ids []catalog.WriteID
 	for _, w := range ws {
 		// mutant: a mark without the open writes
@@ -65,13 +65,13 @@ func (v sight) extentOf(ws []catalog.Write) extent {
 			ids = append(ids, w.ID)
 		}
 	}
-	return extent{space: v.rep.Shard, at: v.point(), open: spansOf(ids)}
+	return spansOf(ids)
 }
 
 // covers returns nil if the sight shows all of an extent, else ErrBehind or ErrMarkLost. With ErrBehind come the
 // spans of which it lacks a write, if that is all. has judges one write.
 func (v sight) covers(e extent, has func(catalog.View, catalog.WriteID) bool) (lacking []span, _ error) {
-	if e.only != 0 && e.only != v.rep.loop.boot {
+	if e.only != 0 && e.only != v.rep.boot {
 		return nil, ErrMarkLost
 	}
 	// mutant: Has ignores the index
@@ -80,11 +80,7 @@ func (v sight) covers(e extent, has func(catalog.View, catalog.WriteID) bool) (l
 	}
 	// mutant: Has ignores the open writes
 	for _, s := range e.open {
-		id := v.idOf(s.by, s.first)
-		for id.Seq = max(id.Seq, min(v.Floor(id), s.last)); id.Seq < s.last && has(v.View, id); {
-			id.Seq++
-		}
-		if !has(v.View, id) {
+		if !v.holds(s, has) {
 			lacking = append(lacking, s)
 		}
 	}
@@ -92,6 +88,19 @@ func (v sight) covers(e extent, has func(catalog.View, catalog.WriteID) bool) (l
 		return lacking, ErrBehind
 	}
 	return nil, nil
+}
+
+// holds reports whether the sight has every write of a span.
+func (v sight) holds(s span, has func(catalog.View, catalog.WriteID) bool) bool {
+	if slices.ContainsFunc(v.open, func(o span) bool { return o.by == s.by && o.first <= s.first && s.last <= o.last }) {
+		return true
+	}
+	id := v.idOf(s.by, s.first)
+	id.Seq = max(id.Seq, min(v.Floor(id), s.last))
+	for id.Seq < s.last && has(v.View, id) {
+		id.Seq++
+	}
+	return has(v.View, id)
 }
 
 // keeps is covers for what was shown or vouched for here a moment ago. A write counts, however it was decided.
@@ -171,6 +180,7 @@ func (v sight) passes(p entry.Position) error {
 
 // carriedOut returns nil if a write has the same place here, as far as that is remembered.
 func (v sight) carriedOut(w lastWrite) error {
+	// mutant: a mark is a term and an index
 	if w.index == 0 {
 		return nil
 	}

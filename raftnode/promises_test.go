@@ -46,6 +46,7 @@ func (w *world) check() {
 	if said := w.c.Said.Of("", "states have parted"); len(said) > 0 && !w.cards && !*liesFlag {
 		w.Errorf("states have parted, and no disk forgot: %v", said)
 	}
+	w.laptopsGoOn()
 	w.allInSight()
 	w.restoreAll()
 	if w.eventually("every catalog the same", func() (bool, error) { return w.c.Same(w.space) }) {

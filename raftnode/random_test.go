@@ -33,7 +33,7 @@ var (
 // circle of three to five houses while things go wrong (see the table of faults). Then
 // all heals, and the promises of the package are checked.
 func TestRandomCircles(t *testing.T) {
-	eachSeed(t, "seed", *seedFlag, runRandom)
+	eachSeedWithLaptops(t, "seed", *seedFlag, runRandom)
 }
 
 // eachSeed runs a random story: with one seed alone where the flag of that name gives it.
@@ -78,8 +78,9 @@ type world struct {
 	levels levels
 	first  atomic.Pointer[finding]
 
-	people sync.WaitGroup
-	stop   chan struct{}
+	people  sync.WaitGroup
+	laptops []*laptop
+	stop    chan struct{}
 
 	mu    sync.Mutex // guards what follows
 	kept  []keptWrite
@@ -103,7 +104,7 @@ type keptWrite struct {
 	audit bool   // nobody removes it: it must be seen at its box at any time
 }
 
-func runRandom(t *testing.T, seed uint64) {
+func runRandom(t *testing.T, seed uint64) syncs {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
 	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 1))
@@ -115,6 +116,7 @@ func runRandom(t *testing.T, seed uint64) {
 	time.Sleep(5 * time.Second)
 	w.goHome()
 	w.check()
+	return w.syncs()
 }
 
 // comeIn lets people use the circle until goHome, and update their boxes within span.
@@ -122,6 +124,7 @@ func (w *world) comeIn(seed uint64, people int, draws uint64, span time.Duration
 	for _, b := range w.c.All() {
 		b.SetRoom(1 << 30) // see forGood
 	}
+	w.openLaptops(seed)
 	w.people.Go(func() { w.update(rand.New(rand.NewPCG(seed, 100+draws)), span) })
 	for i := range people {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)+draws))

@@ -20,10 +20,10 @@ var twoFlag = flag.Uint64("two", 0, "run TestRandomTwoHouses with this seed alon
 // give each other up and come home, or burn and are followed by another, while more goes
 // wrong (see the table of faults). Then all heals, and the promises of the package are checked.
 func TestRandomTwoHouses(t *testing.T) {
-	eachSeed(t, "two", *twoFlag, runTwo)
+	eachSeedWithLaptops(t, "two", *twoFlag, runTwo)
 }
 
-func runTwo(t *testing.T, seed uint64) {
+func runTwo(t *testing.T, seed uint64) syncs {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Minute)
 	defer cancel()
 	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 7))
@@ -72,6 +72,7 @@ func runTwo(t *testing.T, seed uint64) {
 	time.Sleep(5 * time.Second)
 	w.goHome()
 	w.check()
+	return w.syncs()
 }
 
 // loseEachOther is one episode, after which both houses are together again.

@@ -18,8 +18,8 @@ func (s *Space) answerHere(rep *replica, q readCall) (r readReply, err error) {
 	old, now := rep.level() < 2, rep.clock()
 	var where []byte
 	err = s.sight(rep, func(v sight) error {
-		if err := s.showing(v); err != nil {
-			return err
+		if !s.marks.showing(s.now(), v) {
+			return fmt.Errorf("%w: %w", ErrApart, errBehind)
 		}
 		applied, open := v.at.Index, v.digest
 		// mutant: a folder's digest without what waits here
@@ -143,7 +143,7 @@ func (s *Space) enoughFor(ctx context.Context, rep *replica, q readCall) (applie
 	case q.Index > 0:
 		return q.Index, nil
 	}
-	if s.loop.barrier(ctx, s.id) != nil {
+	if rep.apart() || s.loop.barrier(ctx, s.id) != nil {
 		return 0, nil
 	}
 	return rep.Applied(), nil
@@ -181,6 +181,7 @@ func (s *Space) sightFor(rep *replica, from ident.BoxID, q readCall, fn func(sig
 			return err
 		}
 		v.Reader = layer
+		v.open = v.openOf(above.writes())
 		return fn(v)
 	})
 }

@@ -27,6 +27,8 @@ var (
 type marks struct {
 	mu      sync.Mutex // guards what follows
 	vouched memory     // by Has, or by a barrier at another box: no read shows less
+	vouches uint64     // counts what was added to it
+	proven  source     // is known to show all of it
 	near    memory     // shown by the replicas here, but for the outbox
 	noted   noted      // what was added to near last
 	far     memory     // shown by other boxes
@@ -37,11 +39,19 @@ type marks struct {
 	heard   time.Time  // when it did
 }
 
+// source is a replica with the end of its log that is shown. Of one source a later sight has all that an earlier one had.
+type source struct {
+	rep     *replica
+	tailEnd entry.Position
+}
+
+func (v sight) source() source { return source{v.rep, v.tailEnd} }
+
 // noted tells sights apart, as far as marks.near has them.
 type noted struct {
-	rep         *replica
-	at, tailEnd entry.Position
-	since       time.Time
+	source
+	at    entry.Position
+	since time.Time
 }
 
 // memory holds what is added to it for marksFor at least, and for twice that at most.
@@ -140,7 +150,7 @@ func (s *Space) Has(ctx context.Context, m Mark) error {
 			}
 			if lacking, err = v.covers(e, catalog.View.Shows); err == nil {
 				s.marks.note(s.now(), v)
-				s.marks.vouch(s.now(), e)
+				s.marks.vouch(s.now(), e, v.source())
 			}
 			return err
 		})
@@ -191,28 +201,32 @@ func (s *Space) waitsWith(spans []span) bool {
 	return slices.ContainsFunc(s.out.Writes(), func(p *outbox.Write) bool { return spanned(spans, p.ID) })
 }
 
-func (m *marks) vouch(now time.Time, e extent) {
+// vouch has reads show an extent, which one source does now.
+func (m *marks) vouch(now time.Time, e extent, by source) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.vouched.add(now, e, extent.and)
+	if m.vouches++; m.proven != by {
+		m.proven = source{}
+	}
 }
 
-// owed returns what reads must show, and whether they were promised anything lately.
-func (m *marks) owed(now time.Time) (e extent, promised bool) {
+// showing is told of each sight from which a reader here is answered. It is false where that has less than was vouched for.
+func (m *marks) showing(now time.Time, v sight) bool {
+	m.mu.Lock()
+	owed, vouches, known := m.vouched.all(now, extent.and), m.vouches, m.proven == v.source()
+	m.mu.Unlock()
+	// mutant: reads go back behind what was vouched for
+	if !known && v.fellBehind(owed) {
+		return false
+	}
+	m.note(now, v)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.vouched.all(now, extent.and), m.vouched.used || m.vouched.was
-}
-
-// showing is told of each sight from which a reader here is answered. It returns errBehind where that has less than was vouched for.
-func (s *Space) showing(v sight) error {
-	now := s.now()
-	// mutant: reads go back behind what was vouched for
-	if owed, _ := s.marks.owed(now); v.fellBehind(owed) {
-		return fmt.Errorf("%w: %w", ErrApart, errBehind)
+	if m.vouches == vouches {
+		m.proven = v.source()
 	}
-	s.marks.note(now, v)
-	return nil
+	return true
 }
 
 // note remembers a sight of a replica here.
@@ -220,8 +234,8 @@ func (m *marks) note(now time.Time, v sight) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.near.age(now)
-	if this := (noted{v.rep, v.at, v.tailEnd, m.near.since}); m.noted != this {
-		m.near.add(now, v.extentOf(v.tail), extent.and)
+	if this := (noted{v.source(), v.at, m.near.since}); m.noted != this {
+		m.near.add(now, extent{at: v.point(), open: v.openOf(v.tail)}, extent.and)
 		m.noted = this
 	}
 }

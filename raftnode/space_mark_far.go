@@ -27,7 +27,7 @@ func (s *Space) Barrier(ctx context.Context) error {
 		switch {
 		case err == nil:
 			shown, _ := unpack(r.Shown)
-			s.marks.vouch(s.now(), extent{at: shown.at})
+			s.marks.vouch(s.now(), extent{at: shown.at}, source{})
 			return nil
 		case errors.Is(err, ErrNoSpace) && s.replicas.get(s.id) == nil:
 			return err
@@ -78,7 +78,7 @@ func (s *Space) hasElsewhere(ctx context.Context, e extent) error {
 	_, err := s.askOthers(ctx, readCall{Shard: s.id, Kind: readHas, Has: e.pack()})
 	switch {
 	case err == nil:
-		s.marks.vouch(s.now(), e)
+		s.marks.vouch(s.now(), e, source{})
 		return nil
 	case errors.Is(err, ErrMarkLost), errors.Is(err, ErrOldBox):
 		return ErrMarkLost
@@ -88,13 +88,13 @@ func (s *Space) hasElsewhere(ctx context.Context, e extent) error {
 
 // question returns q with what holders of level 2 are told of marks, and how many answers have come so far.
 func (m *marks) question(now time.Time, q readCall) (_ readCall, answers uint64) {
-	owed, promised := m.owed(now)
-	if q.Kind != readHas && !q.barrier && !owed.empty() {
-		q.Has = owed.pack()
-	}
-	q.Any = q.Any && !promised
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// mutant: another holder goes back behind what was vouched for
+	if owed := m.vouched.all(now, extent.and); q.Kind != readHas && !q.barrier && !owed.empty() {
+		q.Has = owed.pack()
+	}
+	q.Any = q.Any && !m.vouched.used && !m.vouched.was
 	q.Shown = m.far.all(now, extent.beside).mark().bytes()
 	return q, m.answers
 }

@@ -22,33 +22,39 @@ type overlay struct {
 	writes   []catalog.Write // applied in this order
 	layer    *kv.Layer       // its base is read only while it is made
 	digest   catalog.Digest  // of the writes
+	open     []span          // sight.open
 	resolved bool            // every write found what it builds on
 }
 
-// over returns a layer with the writes above the state r of rep at applied, and their digest.
-// What was made before is used as far as it goes: while the other houses are away, one more
-// write costs one more step.
-func (c *overlay) over(rep *replica, r kv.Reader, applied uint64, ws []catalog.Write) (*kv.Layer, catalog.Digest, error) {
+// show applies the layers of a sight. What was made before is used as far as it goes: while the other houses are
+// away, one more write costs one more step.
+func (c *overlay) show(v *sight) error {
+	r, ws := v.state.Reader, v.writes()
+	if len(ws) == 0 {
+		c.forget()
+		return nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.begins(rep, applied, ws) {
-		c.rep, c.applied, c.writes, c.layer, c.resolved = rep, applied, nil, kv.NewLayer(r), true
-		c.digest = catalog.Digest{}
+	if !c.begins(v.rep, v.at.Index, ws) {
+		c.rep, c.applied, c.writes, c.layer, c.resolved = v.rep, v.at.Index, nil, kv.NewLayer(r), true
+		c.digest, c.open = catalog.Digest{}, nil
 	}
-	layer := c.layer.Over(r)
 	if more := ws[len(c.writes):]; len(more) > 0 {
-		left, err := applyAbove(layer, applied+uint64(len(c.writes)), more)
+		layer := c.layer.Over(r)
+		left, err := applyAbove(layer, c.applied+uint64(len(c.writes)), more)
 		if err != nil {
 			c.layer, c.resolved = nil, false
-			return nil, c.digest, err
+			return err
 		}
 		for _, w := range more {
 			c.digest = c.digest.And(fmt.Append(nil, w.ID, w.Level))
 		}
-		c.writes, c.resolved, c.layer = ws, left == 0, layer
-		layer = layer.Over(r) // its own copy: others read it, too
+		v.Reader = layer
+		c.writes, c.resolved, c.layer, c.open = ws, left == 0, layer, united(c.open, v.openOf(more))
 	}
-	return layer, c.digest, nil
+	v.Reader, v.digest, v.open = c.layer.Over(r), c.digest, c.open // its own copy: others read it, too
+	return nil
 }
 
 // forget frees what was made.
@@ -78,11 +84,9 @@ func (s *Space) view(rep *replica, fn func(catalog.View) error) error {
 // sight is view that tells what that is made of.
 func (s *Space) sight(rep *replica, fn func(sight) error) error {
 	above := s.above(rep)
-	return rep.State.ViewEntry(func(r kv.Reader, index, term uint64) (err error) {
+	return rep.State.ViewEntry(func(r kv.Reader, index, term uint64) error {
 		v := above.over(rep, r, index, term)
-		if ws := above.writes(); len(ws) == 0 {
-			s.overlay.forget()
-		} else if v.Reader, v.digest, err = s.overlay.over(rep, r, index, ws); err != nil {
+		if err := s.overlay.show(&v); err != nil {
 			return err
 		}
 		return fn(v)

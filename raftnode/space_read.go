@@ -249,10 +249,11 @@ func (s *Space) askOthers(ctx context.Context, q readCall) (readReply, error) {
 	q, answers := s.marks.question(s.now(), q)
 	q.Index, q.Own = s.ownView(q.Any)
 	seen := q.Index
+	// mutant: a holder that lags passes the barrier
 	if q.barrier {
 		q.Index = 0 // see enoughFor
 	}
-	r, err := s.askHolders(ctx, q, s.peers.Nearest(holders))
+	r, err := s.askHolders(ctx, q, s.inOrder(holders))
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrApart, err)
 	}
@@ -262,6 +263,19 @@ func (s *Space) askOthers(ctx context.Context, q readCall) (readReply, error) {
 	}
 	r.drawDigests()
 	return r, codes()[r.Code]
+}
+
+// inOrder returns the holders as they are asked: the nearest first, but before all those in reach that tell what they show.
+func (s *Space) inOrder(holders []ident.BoxID) []ident.BoxID {
+	var first, rest []ident.BoxID
+	for _, box := range s.peers.Nearest(holders) {
+		if s.circle.canAsk(box) {
+			first = append(first, box)
+		} else {
+			rest = append(rest, box)
+		}
+	}
+	return append(first, rest...)
 }
 
 // askHolders returns the first answer of the boxes, which are asked in this order:
