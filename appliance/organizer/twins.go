@@ -86,7 +86,8 @@ func foldAll(ctx context.Context, files *space.FS, twins []Item) error {
 }
 
 // fold leaves the newer of two files at the path that was meant, with the older in its history.
-// Invariant: after each step the newest of the twins has the newer bytes.
+// Invariant: after each step the newest of the twins has the newer bytes. If it breaks off
+// behind the first of four, the older bytes end among the removed files instead.
 func fold(ctx context.Context, files *space.FS, beside, meant Item) (space.Info, error) {
 	f := folding{files: files}
 	older, newer := f.load(ctx, meant.Info), f.load(ctx, beside.Info)

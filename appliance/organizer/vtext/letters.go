@@ -48,7 +48,8 @@ func toUTF8(props []Prop) {
 	var unknown []byte
 	for i := range props {
 		l := &props[i]
-		if *l = declared(*l); len(unknown) < 32<<10 && !utf8.ValidString(l.Params+l.Value) {
+		*l = declared(*l)
+		if l.Value = whole(l.Value); len(unknown) < 32<<10 && !utf8.ValidString(l.Params+l.Value) {
 			unknown = append(unknown, l.Params+" "+l.Value+"\n"...)
 		}
 	}
@@ -61,6 +62,18 @@ func toUTF8(props []Prop) {
 			*s = oneLine(*s)
 		}
 	}
+}
+
+// whole returns UTF-8 that a program has shortened in the middle of a letter without that half; else s.
+func whole(s string) string {
+	at := len(s) - 1
+	for at > 0 && len(s)-at < utf8.UTFMax && !utf8.RuneStart(s[at]) {
+		at--
+	}
+	if at > 0 && !utf8.FullRuneInString(s[at:]) && utf8.ValidString(s[:at]) && utf8.RuneCountInString(s[:at]) < at {
+		return s[:at]
+	}
+	return s
 }
 
 // declared undoes the ENCODING and the CHARSET that a line names. Outlook names one that it does not use: UTF-8 goes first.
@@ -82,7 +95,7 @@ func declared(l Prop) Prop {
 
 // unquote reads QUOTED-PRINTABLE; an equals sign without its two digits stays, but for one at the end.
 func unquote(s string) string {
-	s = strings.TrimSuffix(s, "=")
+	s = strings.TrimSuffix(strings.TrimRight(s, " \t"), "=")
 	b := make([]byte, 0, len(s))
 	for i := 0; i < len(s); i++ {
 		if s[i] == '=' && i+2 < len(s) {

@@ -37,7 +37,7 @@ func (s *scanner) next() []byte {
 			break
 		}
 	}
-	if n := len("END:VC"); len(line) > n && bytes.EqualFold(line[:n], []byte("END:VC")) { // files joined without a line end
+	if begins(line, "END:VC") { // files joined without a line end
 		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
 			line, rest = line[:at], s.rest[at:]
 		}
@@ -48,28 +48,44 @@ func (s *scanner) next() []byte {
 
 // unfolded takes a line with all that go on with it.
 func (s *scanner) unfolded() string {
-	first := bytes.TrimLeft(s.next(), " \t")
-	head, _ := split(string(first))
-	line, soft := slices.Clip(first), printable(head)
-	for {
-		ahead := *s
-		if soft && bytes.HasSuffix(line, []byte("=")) && len(s.rest) > 0 {
-			if more := ahead.next(); !bytes.HasPrefix(bytes.ToUpper(more), []byte("END:V")) {
-				line, *s = append(line[:len(line)-1], more...), ahead
-				continue
-			}
-		}
-		if s.rest = bytes.TrimLeft(s.rest, "\r\n"); len(s.rest) == 0 || s.rest[0] != ' ' && s.rest[0] != '\t' {
+	s.rest = bytes.TrimLeft(s.rest, " \t\r\n")
+	line := slices.Clip(s.next())
+	head, _ := split(string(line))
+	for soft := printable(head); ; {
+		ahead := scanner{bytes.TrimLeft(s.rest, "\r\n")}
+		gap := len(ahead.rest) < len(s.rest)
+		switch more := ahead.next(); {
+		case len(more) == 0 || head.Name == "END" || gap && begins(bytes.TrimSpace(more), "BEGIN:V"):
+			return string(line)
+		case soft && broken(line) && !begins(more, "END:V") && !(gap && isProp(more)):
+			line = append(line[:bytes.LastIndexByte(line, '=')], more...)
+		case more[0] == ' ' || more[0] == '\t':
+			line = append(line, more[1:]...)
+		default:
 			return string(line)
 		}
-		if head.Name == "END" { // nothing goes on with it: the next file begins with a space
-			return string(line)
-		}
-		if line = append(line, s.next()[1:]...); head.Name == "" {
-			head, _ = split(string(line[:min(len(line), 4*width)]))
+		if *s = ahead; head.Name == "" && len(line) < maxHead { // it was folded before its colon
+			head, _ = split(string(line))
 			soft = printable(head)
 		}
 	}
+}
+
+// maxHead is how far behind its beginning a line's encoding is looked for.
+const maxHead = 300
+
+func begins(line []byte, with string) bool {
+	return len(line) >= len(with) && strings.EqualFold(string(line[:len(with)]), with)
+}
+
+// broken reports whether a line of QUOTED-PRINTABLE says that it goes on; space may follow that (RFC 2045 §6.7).
+func broken(line []byte) bool {
+	return bytes.HasSuffix(bytes.TrimRight(line[max(len(line)-width, 0):], " \t"), []byte("="))
+}
+
+func isProp(line []byte) bool {
+	_, ok := split(string(line))
+	return ok
 }
 
 // finish adds to a text or a picture the lines behind it that a careless program has not indented.
@@ -83,7 +99,7 @@ func (s *scanner) finish(l Prop) Prop {
 	all := []string{l.Value}
 	for ahead := *s; len(ahead.rest) > 0; *s = ahead {
 		more := ahead.unfolded()
-		if _, ok := split(more); ok {
+		if _, ok := split(more); ok || more == "" {
 			break
 		}
 		all = append(all, more)
