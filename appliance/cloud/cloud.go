@@ -95,6 +95,9 @@ func (d *Door) Before(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+		if strings.Contains(r.URL.Path, "//") { // apps put addresses together as they were typed
+			r.URL.Path, r.URL.RawPath = hrefOf(q.path, strings.HasSuffix(r.URL.Path, "/")), ""
+		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-store")
 		if err := answer(); err != nil {

@@ -94,6 +94,7 @@ func TestBothPathsAreOneTree(t *testing.T) {
 			t.Errorf("below %s: %q", root, got)
 		}
 	}
+	desktop.want(200, "GET", "//remote.php/dav//files/mia/Photos//b.txt", "")
 	desktop.want(403, "PROPFIND", files, "", "Depth", "infinity")
 }
 
