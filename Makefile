@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -101,9 +101,13 @@ powercuts: ## 200 power cuts in the recorded writes of a real box under load; ne
 	@$(GO) test -c -o $(OUT)/raftnode.test ./raftnode
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 200 -test.v | grep -vE '^ *(===|--- PASS)'
 
-clients phone browsers: export REDHEN_TEST_PROGRAM := $(CURDIR)/$(REDHEN)
-clients: build ## real programs at a real circle: litmus, rclone, cadaver, curl; pulled plugs, flipped bytes, large files
+clients apps phone browsers: export REDHEN_TEST_PROGRAM := $(CURDIR)/$(REDHEN)
+clients: build ## real programs at a real circle: those of Nextcloud and ownCloud, vdirsyncer, litmus, rclone, curl; pulled plugs, flipped bytes, large files
 	@$(call again,./cmd/redhen/clients/,-parallel 6 -timeout 20m)
+
+apps: build ## the full Nextcloud app from its first window through a fire; 5,000 photos beside rclone
+	@.ci/setup apps
+	$(GO) test -count=1 -v -timeout 30m -run '^(TestTheDesktopApp|TestFiveThousandPhotos)$$' ./cmd/redhen/clients/ -apps | grep -vE '^=== '
 
 phone: build ## the pages in a real browser that plays a phone: the short story, and the way in by name
 	@$(call again,./cmd/redhen/phone/ ./cmd/redhen/homes/,-short -timeout 15m)
@@ -171,7 +175,7 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm damage clocks million e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+night: test-vm damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most

@@ -1,17 +1,22 @@
 package clients
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/api"
 )
 
 // madeAt is the time of the file that is drawn from a seed.
@@ -29,6 +34,8 @@ func TestApps(t *testing.T) {
 			"rclone nextcloud": func(t *testing.T) { c.rcloneAs(t, "nextcloud", "/remote.php/dav/files/"+person) },
 			"rclone owncloud":  func(t *testing.T) { c.rcloneAs(t, "owncloud", "/remote.php/webdav") },
 			"list as text":     c.listAsText,
+			"a stolen phone":   c.stolenPhone,
+			"a box asks":       c.aBoxAsks,
 		} {
 			t.Run(name, test)
 		}
@@ -127,19 +134,63 @@ func (c *circle) rcloneAs(t *testing.T, vendor, root string) {
 	}
 }
 
-// listAsText reads a list as the iPhone does: by its letters.
-func (c *circle) listAsText(t *testing.T) {
-	r, _ := http.NewRequestWithContext(c.ctx, "PROPFIND", c.boxes[1].URL()+"/remote.php/dav/files/"+person+"/", nil) // the address is good
-	r.SetBasicAuth(person, c.secret)
+// app asks box i as an app does.
+func (c *circle) app(t *testing.T, i int, login, secret, method, path string) (code int, text string) {
+	t.Helper()
+	r, _ := http.NewRequestWithContext(c.ctx, method, c.boxes[i].URL()+path, nil) // the address is good
+	r.SetBasicAuth(login, secret)
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	text, _ := io.ReadAll(answer.Body) // a short one fails below
-	head, responses, _ := strings.Cut(string(text), "<d:response>")
+	b, _ := io.ReadAll(answer.Body) // a short one is found wrong
+	return answer.StatusCode, string(b)
+}
+
+// stolenPhone has a password that is good at every house, until it is ended at one.
+func (c *circle) stolenPhone(t *testing.T) {
+	_, text := c.app(t, 0, person, password, "GET", "/ocs/v2.php/core/getapppassword")
+	secret := regexp.MustCompile(`hen-[0-9a-z-]+`).FindString(text)
+	elsewhere := func(want int) {
+		c.wait(fmt.Sprint("another house says ", want), func(context.Context) error {
+			if code, text := c.app(t, 2, person, secret, "GET", "/ocs/v1.php/cloud/user"); code != want {
+				return errors.New(text)
+			}
+			return nil
+		})
+	}
+	elsewhere(http.StatusOK)
+	c.app(t, 1, person, secret, "DELETE", "/ocs/v2.php/core/apppassword")
+	elsewhere(http.StatusUnauthorized)
+}
+
+// aBoxAsks is told to the keeper's app, and to nobody else's.
+func (c *circle) aBoxAsks(t *testing.T) {
+	fresh := newBoxes(t, t.TempDir(), 1).boxes[0]
+	ticket, err := c.boxes[0].InviteBox(c.ctx, api.BoxInvite{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	go fresh.Join(t.Context(), api.Join{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.Keeper{Login: "dora", Password: password}}, func(api.Step) {}) // until the test ends
+	const list = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
+	c.wait("the keeper's app hears of it", func(context.Context) error {
+		if _, text := c.app(t, 0, "anna", password, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {
+			return errors.New(text)
+		}
+		return nil
+	})
+	if code, text := c.app(t, 0, person, c.secret, "GET", list); code != http.StatusOK || strings.Contains(text, "Hill Farm") {
+		t.Errorf("who keeps no box: %d %s", code, text)
+	}
+}
+
+// listAsText reads a list as the iPhone does: by its letters.
+func (c *circle) listAsText(t *testing.T) {
+	code, text := c.app(t, 1, person, c.secret, "PROPFIND", "/remote.php/dav/files/"+person+"/")
+	head, responses, _ := strings.Cut(text, "<d:response>")
 	if !strings.Contains(head, "<d:multistatus") || !strings.Contains(responses, "<oc:fileid>") || strings.Contains(responses, "xmlns") {
-		t.Errorf("%s: %s", answer.Status, text)
+		t.Errorf("%d: %s", code, text)
 	}
 }
 

@@ -20,16 +20,16 @@ import (
 
 var wholeApps = flag.Bool("apps", false, "the full desktop app on a screen of its own, and 5,000 photos: make apps")
 
-// desk is a screen with the Nextcloud app on it.
-type desk struct {
+// screen is one with the Nextcloud app on it.
+type screen struct {
 	t    *testing.T
 	c    *circle
 	home string
 	env  []string
 }
 
-func (c *circle) desk(t *testing.T) *desk {
-	d := &desk{t: t, c: c, home: t.TempDir()}
+func (c *circle) screen(t *testing.T) *screen {
+	d := &screen{t: t, c: c, home: t.TempDir()}
 	for name, text := range map[string]string{
 		"bin/xdg-open":                    "#!/bin/sh\necho \"$1\" >\"$HOME/opened\"\n",
 		".config/Nextcloud/nextcloud.cfg": "[Nextcloud]\nremotePollInterval=5000\n", // else half a minute
@@ -52,7 +52,7 @@ func (c *circle) desk(t *testing.T) *desk {
 }
 
 // start runs a program until the test ends; what it prints goes to a file.
-func (d *desk) start(file, program string, args ...string) {
+func (d *screen) start(file, program string, args ...string) {
 	out, err := os.Create(filepath.Join(d.home, file))
 	if err != nil {
 		d.t.Fatal(err)
@@ -68,7 +68,7 @@ func (d *desk) start(file, program string, args ...string) {
 }
 
 // line waits for a file to have a line.
-func (d *desk) line(file string) (text string) {
+func (d *screen) line(file string) (text string) {
 	d.c.wait("a line is in "+file, func(context.Context) error {
 		b, err := os.ReadFile(filepath.Join(d.home, file))
 		if text = strings.TrimSpace(string(b)); err == nil && !strings.HasSuffix(string(b), "\n") {
@@ -80,7 +80,7 @@ func (d *desk) line(file string) (text string) {
 }
 
 // press does something in the app's first window, then gives it a second.
-func (d *desk) press(ctx context.Context, what ...string) error {
+func (d *screen) press(ctx context.Context, what ...string) error {
 	cmd := exec.CommandContext(ctx, has(d.t, "xdotool"), "search", "--sync", "--onlyvisible", "--name", "Add Nextcloud account", "windowfocus", "--sync")
 	cmd.Env = d.env
 	if err := cmd.Run(); err != nil {
@@ -99,7 +99,7 @@ func TestTheDesktopApp(t *testing.T) {
 	}
 	c := newCircle(t, 3)
 	c.putSafe(2, "from another house.txt", 1, 1000)
-	d, at := c.desk(t), newAddress(t, c.boxes[0])
+	d, at := c.screen(t), newAddress(t, c.boxes[0])
 	l := &laptop{t: t, dir: filepath.Join(d.home, "Nextcloud")}
 	byName := strings.Replace(at.URL, "127.0.0.1", "localhost", 1)
 	l.must(errors.Join(d.press(c.ctx, "key", "Return"), d.press(c.ctx, "type", byName), d.press(c.ctx, "key", "Return")))

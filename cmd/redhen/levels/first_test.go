@@ -33,6 +33,8 @@ func TestACircleWithTheFirstRelease(t *testing.T) {
 		return !slices.ContainsFunc(c.boxes, func(b *child.Box) bool { r, err := b.Status(t.Context()); return err != nil || len(r.Houses) != 5 })
 	})
 	c.invites(3, 4, "Clara Dean", "clara")
+	c.appsFollow(c.door(0, 1), c.door(1, 1))
+	c.appsFollow(c.door(4, 1), c.door(1, 1))
 	c.runs(0, old)
 	l.goesOn(c.boxes[:3]...)
 	l.isAt(c.boxes...)
