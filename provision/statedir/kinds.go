@@ -7,6 +7,13 @@ import (
 	"strings"
 )
 
+// Prints is the folder of the small pictures of photos. A shard has a file with each ending there.
+const (
+	Prints    = "prints"
+	DotFacts  = ".facts"
+	DotPrints = ".prints"
+)
+
 // Kind is a kind of file.
 type Kind struct {
 	Name    string // as the table in raftnode/DESIGN.md calls it
