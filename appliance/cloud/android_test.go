@@ -231,7 +231,9 @@ func TestAndroidsTrash(t *testing.T) {
 	if r := removed["Photos/old.JPG"]; len(removed) != 3 || r["nc:trashbin-filename"] != "old.JPG" || r["nc:trashbin-deletion-time"] < "17" {
 		t.Fatalf("the trash: %q", removed)
 	}
-	phone.want(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1")
+	if got := phone.want(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1"); !strings.Contains(got.Body.String(), "Bring it back first") {
+		t.Errorf("a look into a removed folder: %s", got.Body)
+	}
 	phone.want(201, "MOVE", removed["Photos/2024"]["href"], "", "Destination", "https://hens.example/remote.php/dav/trashbin/mia/restore/2024")
 	phone.holds("/Photos/2024/film.mov", "bytes")
 	phone.want(204, "DELETE", removed["new.png"]["href"], "")
