@@ -91,7 +91,7 @@ func (q *request) bringIn() error {
 	}
 	r, err := q.Organizer.Import(q.R.Context(), q.files, file, organizer.Into{Calendar: f.Values["calendar"], Book: f.Values["book"]})
 	if cause, ok := errors.AsType[organizer.Cause](err); ok && r.Events+r.Cards == 0 {
-		f.Errors["export"] = q.why(cause) + " " + q.Say("import.instead", "most", q.Words.Bytes(organizer.MaxImport))
+		f.Errors["export"] = q.why(cause) + " " + q.instead(cause)
 		return q.showImport(f)
 	}
 	if err != nil && r.Came+r.Changed == 0 {
@@ -155,6 +155,14 @@ func (q *request) head(r organizer.Result) string {
 		return q.Say("import.cards", "n", r.Cards)
 	}
 	return q.Say("import.nothing")
+}
+
+// instead is the one thing to do about a file that is refused.
+func (q *request) instead(c organizer.Cause) string {
+	if c == organizer.TooLarge {
+		return q.Say("import.smaller", "most", q.Words.Bytes(organizer.MaxImport))
+	}
+	return q.Say("import.instead")
 }
 
 // why says what is wrong with a file, or with one entry.

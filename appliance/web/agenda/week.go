@@ -29,10 +29,10 @@ type week struct {
 }
 
 type day struct {
-	Date, Weekday, Long string
-	Number              int
-	Today               bool
-	Events              []event
+	Date, Weekday string
+	Number        int
+	Today         bool
+	Events        []event
 }
 
 type calendar struct{ Title, Colour string }
@@ -144,7 +144,7 @@ func (q *request) weekTitle(first, last, now time.Time) string {
 // day lists what touches the day that begins at start; what fills it comes first.
 func (q *request) day(start time.Time, all []organizer.Occurrence) day {
 	end := midnight(start, 1)
-	d := day{Date: start.Format(time.DateOnly), Number: start.Day(), Long: q.Words.Date(start), Weekday: words.Capital(q.Say(fmt.Sprint("weekday.", int(start.Weekday()))))}
+	d := day{Date: start.Format(time.DateOnly), Number: start.Day(), Weekday: words.Capital(q.Say(fmt.Sprint("weekday.", int(start.Weekday()))))}
 	for _, o := range all {
 		if o.Start.Before(end) && (o.End.After(start) || !o.Start.Before(start)) {
 			d.Events = append(d.Events, q.event(o, start, end))

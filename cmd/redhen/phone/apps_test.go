@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
@@ -75,6 +76,12 @@ func (p *phone) plans(base string) {
 	p.tap("Bring it in")
 	p.sees("1 appointment and 1 contact are here.", "Dentist")
 	p.look("imported")
-	p.visits(base, "week", "/calendar?day="+time.Now().AddDate(0, 0, 7).Format(time.DateOnly), "Village hall")
+	call(p, "travel", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
+	p.open(base + "/calendar?day=" + time.Now().AddDate(0, 0, 8).Format(time.DateOnly))
+	if p.sees("Village hall"); !p.noJS {
+		p.sees("Time zone: Tokyo.")
+	}
+	p.look("week")
+	call(p, "come home", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{})
 	p.visits(base, "contacts", "/contacts", "+44 7700 900123")
 }
