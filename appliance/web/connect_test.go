@@ -160,6 +160,14 @@ func TestAnAppIsAnsweredAsItCame(t *testing.T) {
 	}
 }
 
+func TestAPasskeyLeadsBackToTheApp(t *testing.T) {
+	w, _ := ada(t)
+	w.named.set = &domain.Settings{Domain: "hens.example"}
+	b := w.browser()
+	body := b.body(b.do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
+	has(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
+}
+
 func TestOnlyTheTokenCollects(t *testing.T) {
 	w, b := ada(t)
 	a := knock(t, w, pixel)

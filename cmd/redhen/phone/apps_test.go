@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
@@ -13,13 +14,15 @@ import (
 // connects gives a password to a computer, a code to a phone, and a yes to an app.
 func (p *phone) connects(base string) {
 	p.t.Helper()
-	p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
+	if !testing.Short() { // they are made of the same parts as those below
+		p.visits(base, "connect-computer", "/connect/computer", "Your files on your computer")
+		p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
+	}
+	p.visits(base, "connect-calendar", "/connect/calendar", "Add an account")
 	p.fill("device", "laptop")
 	p.tap("Make a password")
-	p.sees("only now", "Windows")
+	p.sees("only now", "Thunderbird")
 	p.look("connect-password")
-	p.visits(base, "connect-computer", "/connect/computer", "Your files on your computer")
-	p.visits(base, "connect-calendar", "/connect/calendar", "Add an account")
 	p.visits(base, "connect", "/connect", "Photos from your phone")
 	p.tap("Show the code")
 	p.sees("Let the app scan this code")
