@@ -265,9 +265,6 @@ func (q *request) welcome() error {
 	return q.arrive(p)
 }
 
-// keptFor is how long a shown secret can be looked at again.
-const keptFor = 10 * time.Minute
-
 // people gives each account its name.
 func (q *request) people() map[ident.AccountID]string {
 	accounts, err := q.cfg.Circle.Accounts()
