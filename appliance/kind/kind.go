@@ -84,10 +84,10 @@ func (k Kind) Shown() bool {
 	return k.Class == Text
 }
 
-// Drawn reports whether a small picture can be made of it.
+// Drawn reports whether a small picture may be made of it; package preview has the last word.
 func (k Kind) Drawn() bool {
 	switch k.Media {
-	case "image/jpeg", "image/png", "image/gif", "image/webp":
+	case "image/jpeg", "image/png", "image/gif", "image/webp", "image/heic", "image/heif", "video/mp4", "video/quicktime":
 		return true
 	}
 	return false

@@ -9,10 +9,20 @@ import (
 // entryBytes is about what an entry takes beside its picture.
 const entryBytes = 256
 
-// key names a small picture; with a size of zero, the fact that a version has none.
+// key names a small picture, or the fact that a version has none.
 type key struct {
 	version string
 	size    Size
+}
+
+// none names the fact that there is no picture of about this size. A photo that is too much
+// for a whole screen may still bring a copy along that fills a list.
+func (k key) none() key {
+	const brought = 256 // pixels
+	if max(k.size.Width, k.size.Height) > brought {
+		return key{k.version, Size{Width: brought}}
+	}
+	return key{version: k.version}
 }
 
 type entry struct {
@@ -36,7 +46,7 @@ func newCache(limit int) *cache { return &cache{limit: limit, byKey: map[key]*li
 func (c *cache) get(k key) (jpeg []byte, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, k := range []key{k, {version: k.version}} {
+	for _, k := range []key{k, k.none(), {version: k.version}} {
 		if e, ok := c.byKey[k]; ok {
 			c.order.MoveToFront(e)
 			return e.Value.(entry).jpeg, true
@@ -45,11 +55,11 @@ func (c *cache) get(k key) (jpeg []byte, known bool) {
 	return nil, false
 }
 
-// put keeps a picture; nil says that the version has none, in any size. One that would push
+// put keeps a picture; nil says that the version has none. One that would push
 // out more than a quarter of the others is not kept.
 func (c *cache) put(k key, jpeg []byte) {
 	if jpeg == nil {
-		k.size = Size{}
+		k = k.none()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

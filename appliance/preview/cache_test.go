@@ -21,6 +21,20 @@ func TestTheCacheKeepsWhatWasUsedLastWithinItsBytes(t *testing.T) {
 	}
 }
 
+func TestAFailureAtALargeSizeLeavesHopeForSmallOnes(t *testing.T) {
+	c := newCache(1 << 20)
+	c.put(key{"large", Size{1600, 1600, false}}, nil)
+	c.put(key{"small", Size{128, 128, true}}, nil)
+	for k, want := range map[key]bool{
+		{"large", Size{512, 512, true}}: true, {"large", Size{256, 256, true}}: false,
+		{"small", Size{512, 512, true}}: true, {"small", Size{256, 256, true}}: true,
+	} {
+		if _, got := c.get(k); got != want {
+			t.Errorf("%v is known: %v", k, got)
+		}
+	}
+}
+
 func TestSizesGoInSteps(t *testing.T) {
 	for asked, want := range map[Size]Size{
 		{128, 128, true}:           {128, 128, true},

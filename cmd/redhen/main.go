@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"redhen/appliance/preview"
 )
 
 func main() {
@@ -25,6 +27,9 @@ func main() {
 
 // run carries one command out.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
+	if len(args) == 1 && args[0] == preview.Command { // for a box, not for people
+		return preview.Serve(stdin, stdout)
+	}
 	a := &app{args: args, stdin: stdin, out: stdout, err: stderr}
 	root := a.rootCommand()
 	root.SetArgs(args)

@@ -6,11 +6,10 @@ import (
 	"image/draw"
 )
 
-// Draw takes all of the picture at once, in whatever size it is at hand. What is clear in it becomes white.
+// Draw takes all of the picture at once. What is clear in it becomes white.
 func (f *Frame) Draw(img image.Image) {
 	b := img.Bounds()
-	stepX, stepY := f.width/float64(b.Dx()), f.height/float64(b.Dy())
-	planes := [3]*Plane{f.Plane(0, stepX, stepY), f.Plane(1, stepX, stepY), f.Plane(2, stepX, stepY)}
+	planes := [3]*Plane{f.Plane(0, 1, 1), f.Plane(1, 1, 1), f.Plane(2, 1, 1)}
 	line := image.NewRGBA(image.Rect(0, 0, b.Dx(), 1))
 	rows := [3][]byte{make([]byte, b.Dx()), make([]byte, b.Dx()), make([]byte, b.Dx())}
 	for y := b.Min.Y; y < b.Max.Y; y++ {

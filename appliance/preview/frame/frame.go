@@ -7,6 +7,8 @@ import (
 	"image"
 	"image/jpeg"
 	"math"
+
+	"redhen/appliance/preview/colour"
 )
 
 const quality = 80
@@ -73,8 +75,9 @@ func planeOf(img *image.YCbCr, i int) (pix []byte, width int) {
 	return [][]byte{img.Cb, img.Cr}[i-1], img.CStride
 }
 
-// JPEG returns the small picture, upright and without any metadata.
-func (f *Frame) JPEG() []byte {
+// JPEG returns the small picture, once: upright, in sRGB and without any metadata.
+func (f *Frame) JPEG(from colour.Space) []byte {
+	from.Convert(f.out)
 	var b bytes.Buffer
 	jpeg.Encode(&b, f.turn.upright(f.out), &jpeg.Options{Quality: quality}) // into memory it never fails
 	return b.Bytes()

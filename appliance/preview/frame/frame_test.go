@@ -6,6 +6,8 @@ import (
 	"image/color"
 	"image/jpeg"
 	"testing"
+
+	"redhen/appliance/preview/colour"
 )
 
 func painted(w, h int, at func(x, y int) uint8) *image.Gray {
@@ -20,7 +22,7 @@ func framed(t *testing.T, img image.Image, turn Turn, size Size) image.Image {
 	t.Helper()
 	f := New(img.Bounds().Dx(), img.Bounds().Dy(), turn, size)
 	f.Draw(img)
-	out, err := jpeg.Decode(bytes.NewReader(f.JPEG()))
+	out, err := jpeg.Decode(bytes.NewReader(f.JPEG(colour.Space{})))
 	if err != nil {
 		t.Fatal(err)
 	}

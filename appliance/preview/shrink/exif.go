@@ -16,8 +16,7 @@ const (
 
 // exif finds how a photo is turned, 1 for upright, and the small picture that it brings
 // along, nil for none.
-func exif(b []byte) (turn int, within []byte) {
-	tiff := exifOf(b)
+func exif(tiff []byte) (turn int, within []byte) {
 	if len(tiff) < 8 {
 		return 1, nil
 	}

@@ -1,28 +1,98 @@
-// Package shrink makes a small JPEG of the bytes of a picture, whatever its format.
+// Package shrink makes a small JPEG of the bytes of a picture, whatever its format: JPEG,
+// HEIC, PNG, GIF, WebP, or a film in HEVC. It does as little work as the size allows.
 package shrink
 
 import (
+	"bytes"
+	"errors"
+	"image"
 	"io"
+	"math"
 
+	"redhen/appliance/preview/colour"
 	"redhen/appliance/preview/frame"
+	"redhen/appliance/preview/jfif"
 	"redhen/provision/picture"
 )
 
-// Picture returns the small picture of a file. It may take 200 MB of memory and seconds:
-// callers run one at a time.
+const (
+	// memory is how many bytes the decoders of JPEG and HEVC may hold.
+	memory = 128 << 20
+	// enough is the part of the pixels that are asked for, along a side, which will do. Nobody sees
+	// the difference, and phones just miss what apps ask for: 240 for 256, 2016 for 2048.
+	enough = 0.9
+)
+
+// Picture returns the small picture of a file. It may take 220 MB of memory and many
+// seconds: callers run one at a time.
 func Picture(file *io.SectionReader, size frame.Size) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(file, picture.MaxBytes+1))
+	var head [8]byte
+	file.ReadAt(head[:], 0) // what cannot be read is of no format
+	switch string(head[4:]) {
+	case "ftyp", "moov", "mdat", "wide":
+		return ofHEVC(file, size)
+	}
+	if string(head[:2]) == "\xff\xd8" {
+		if b, err := ofJPEG(file, size); !errors.Is(err, jfif.ErrUnsupported) {
+			return b, err
+		}
+	}
+	return ofOthers(file, size)
+}
+
+func ofJPEG(file *io.SectionReader, size frame.Size) ([]byte, error) {
+	p, err := jfif.Open(io.NewSectionReader(file, 0, file.Size()))
 	if err != nil {
 		return nil, err
 	}
-	turn, within := exif(b)
-	img, err := picture.Decode(within)
-	if err != nil || min(img.Bounds().Dx(), img.Bounds().Dy()) < max(size.Width, size.Height)*3/4 {
-		if img, err = picture.Decode(b); err != nil {
+	orientation, within := exif(p.Exif)
+	whole := image.Pt(p.Width, p.Height)
+	f := frame.New(p.Width, p.Height, frame.Exif(orientation), size)
+	small, err := jfif.Open(bytes.NewReader(within))
+	if err != nil || !serves(image.Pt(small.Width, small.Height), whole, f) || drawJPEG(f, small, whole) != nil {
+		f = frame.New(p.Width, p.Height, frame.Exif(orientation), size)
+		if err := drawJPEG(f, p, whole); err != nil {
 			return nil, err
 		}
 	}
-	f := frame.New(img.Bounds().Dx(), img.Bounds().Dy(), frame.Exif(turn), size)
+	return f.JPEG(colour.Space{Profile: p.Profile}), nil
+}
+
+// serves reports whether a small copy of a picture is large enough for a frame, and has
+// the shape of the whole: many cameras fill theirs up with black bars.
+func serves(small, whole image.Point, f *frame.Frame) bool {
+	x, y := float64(small.X)/float64(whole.X), float64(small.Y)/float64(whole.Y)
+	return x >= enough*f.Scale() && math.Abs(x/y-1) < 0.02
+}
+
+// drawJPEG draws a picture, or a copy of it, into the frame that was made for the whole.
+func drawJPEG(f *frame.Frame, p *jfif.Picture, whole image.Point) error {
+	x, y := float64(whole.X)/float64(p.Width), float64(whole.Y)/float64(p.Height)
+	return p.Decode(enough*f.Scale()*x, memory, func(plane int, stepX, stepY float64) func([]byte) {
+		return f.Plane(plane, stepX*x, stepY*y).Row
+	})
+}
+
+// ofOthers is for formats that are decoded whole.
+func ofOthers(file *io.SectionReader, size frame.Size) ([]byte, error) {
+	if file.Size() > picture.MaxBytes {
+		return nil, picture.ErrTooLarge
+	}
+	b := make([]byte, file.Size())
+	if n, err := file.ReadAt(b, 0); n < len(b) {
+		return nil, err
+	}
+	img, err := picture.Decode(b)
+	if err != nil {
+		return nil, err
+	}
+	tiff, colours := exifOf(b), colour.Space{}
+	if bytes.HasPrefix(b, []byte("RIFF")) {
+		tiff, colours.Profile = chunk(b, "EXIF"), chunk(b, "ICCP")
+		stretch(img)
+	}
+	orientation, _ := exif(tiff)
+	f := frame.New(img.Bounds().Dx(), img.Bounds().Dy(), frame.Exif(orientation), size)
 	f.Draw(img)
-	return f.JPEG(), nil
+	return f.JPEG(colours), nil
 }

@@ -2,17 +2,18 @@ package shrink
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"errors"
+	"fmt"
 	"image"
 	"image/color"
 	"image/jpeg"
 	"image/png"
 	"io"
+	"os"
 	"testing"
 
 	"redhen/appliance/preview/frame"
-	"redhen/provision/picture"
 )
 
 var (
@@ -23,7 +24,69 @@ var (
 const side = 128
 
 func of(b []byte) ([]byte, error) {
-	return Picture(io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), frame.Size{Width: side, Height: side, Crop: true})
+	return Picture(section(b), frame.Size{Width: side, Height: side, Crop: true})
+}
+
+func section(b []byte) *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
+}
+
+// corners tells the size of a file's small picture, and if its corners are red, green, blue or
+// white as the test files paint them: those above, then those below.
+func corners(t *testing.T, file []byte, side int) string {
+	t.Helper()
+	b, err := Picture(section(file), frame.Size{Width: side, Height: side})
+	if err != nil {
+		return err.Error()
+	}
+	img, err := jpeg.Decode(bytes.NewReader(b))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, h := img.Bounds().Dx(), img.Bounds().Dy()
+	look := fmt.Sprintf("%dx%d ", w, h)
+	paints := map[[3]uint32]string{{22, 3, 3}: "r", {3, 22, 3}: "g", {3, 3, 22}: "b", {22, 22, 22}: "w"} // in tens, to within 8
+	for i := range 4 {
+		var sum [3]uint32
+		for j := range 16 {
+			r, g, b, _ := img.At(i%2*(w-4)+j%4, i/2*(h-4)+j/4).RGBA()
+			sum = [3]uint32{sum[0] + r>>8, sum[1] + g>>8, sum[2] + b>>8}
+		}
+		seen := [3]uint32{sum[0] / 16, sum[1] / 16, sum[2] / 16}
+		look += cmp.Or(paints[[3]uint32{tens(seen[0]), tens(seen[1]), tens(seen[2])}], fmt.Sprint(seen))
+	}
+	return look
+}
+
+func tens(v uint32) uint32 {
+	for _, paint := range []uint32{30, 220} {
+		if paint-8 <= v && v <= paint+8 {
+			return paint / 10
+		}
+	}
+	return 0
+}
+
+func TestFormatsThatAreDecodedWhole(t *testing.T) {
+	webp, err := os.ReadFile("testdata/quarters.webp")
+	rgb, err2 := os.ReadFile("testdata/rgb.jpg")
+	if err != nil || err2 != nil {
+		t.Fatal(err, err2)
+	}
+	tiff := exifOf(withExif(rgb, binary.BigEndian, 6, nil))
+	turned := append(binary.LittleEndian.AppendUint32(append(bytes.Clone(webp), "EXIF"...), uint32(len(tiff))), tiff...)
+	for name, c := range map[string]struct {
+		file []byte
+		want string
+	}{
+		"WebP":                  {webp, "64x32 rgbw"},
+		"WebP, turned":          {turned, "32x64 brwg"},
+		"a JPEG in RGB, turned": {withExif(rgb, binary.BigEndian, 3, nil), "64x32 wbgr"},
+	} {
+		if got := corners(t, c.file, 64); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
 }
 
 // halves is a picture whose left half is red and whose right half is blue.
@@ -103,7 +166,7 @@ func TestOf(t *testing.T) {
 		t.Error("nothing is not white")
 	}
 	for _, bad := range [][]byte{nil, []byte("<svg/>"), photo(t, halves(200, 200))[:60]} {
-		if _, err := of(bad); !errors.Is(err, picture.ErrFormat) {
+		if _, err := of(bad); err == nil {
 			t.Errorf("%.20q: %v", bad, err)
 		}
 	}
@@ -126,7 +189,7 @@ func TestExif(t *testing.T) {
 			t.Errorf("%d: %s, %v", turn, sees(t, b), err)
 		}
 	}
-	blue := image.NewRGBA(image.Rect(0, 0, 160, 120))
+	blue := image.NewRGBA(image.Rect(0, 0, 120, 120))
 	for i := range blue.Pix {
 		blue.Pix[i] = []byte{20, 20, 200, 255}[i%4]
 	}
@@ -135,6 +198,7 @@ func TestExif(t *testing.T) {
 		want  string
 	}{
 		"a small picture": {photo(t, blue), "bb"},
+		"another shape":   {photo(t, blue.SubImage(image.Rect(0, 0, 120, 90))), "rb"},
 		"a tiny one":      {photo(t, blue.SubImage(image.Rect(0, 0, 20, 20))), "rb"},
 		"a broken one":    {photo(t, blue)[:50], "rb"},
 	} {
@@ -149,10 +213,12 @@ func FuzzOf(f *testing.F) {
 	img := photo(f, halves(60, 40))
 	f.Add(withExif(img, binary.BigEndian, 6, photo(f, halves(100, 100))))
 	f.Add(withExif(img, binary.LittleEndian, 3, nil))
+	f.Add([]byte("RIFF\x00\x00\x00\x00WEBPEXIF\x01\x00\x00\x00M"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if turn, within := exif(b); turn < 1 || turn > 8 || len(within) > len(b) {
+		if turn, within := exif(exifOf(b)); turn < 1 || turn > 8 || len(within) > len(b) {
 			t.Errorf("turn %d, %d bytes within", turn, len(within))
 		}
+		chunk(b, "ICCP") // must return
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
 			return // right, and slow
 		}
