@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/organizer"
+	"redhen/appliance/photos"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -28,6 +29,7 @@ import (
 	"redhen/appliance/web/care"
 	"redhen/appliance/web/connect"
 	"redhen/appliance/web/files"
+	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/naming"
@@ -227,6 +229,8 @@ type Config struct {
 	FreeName naming.Free
 	// Organizer has the calendars and contacts, which apps read too; nil: one of the pages' own.
 	Organizer *organizer.Organizer
+	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
+	Photos *photos.Library
 	// Near are the other boxes of the circle on the network of this house.
 	Near func() []ident.BoxID
 	// Fresh are the addresses of boxes on the network of this house that belong to nobody
@@ -265,6 +269,9 @@ func (c *Config) validate() error {
 	if c.Organizer == nil {
 		c.Organizer = organizer.New()
 	}
+	if c.Photos == nil {
+		c.Photos = photos.New(photos.Config{Now: c.Now})
+	}
 	if c.Tongues == nil {
 		c.Tongues = tongue.New(c.Spaces, c.Ran)
 	}
@@ -280,6 +287,7 @@ type Server struct {
 	photo chan struct{}
 
 	files   *files.Pages
+	gallery *gallery.Pages
 	connect *connect.Pages
 	shorts  *shorts
 	guesses *guesses
@@ -296,6 +304,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
 	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran})
+	s.gallery = &gallery.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.files}
 	s.connect = &connect.Pages{
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
 		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
@@ -313,7 +322,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -373,6 +382,7 @@ func (s *Server) routes() {
 	s.open("GET /{$}", (*request).front)
 	s.member("GET /live/home", (*request).liveHome)
 	s.mount(s.files.Routes())
+	s.mount(s.gallery.Routes())
 	s.mount((&agenda.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
 
 	s.member("GET /circle", (*request).circlePage)

@@ -333,13 +333,7 @@ func TestPagesFitTheBudget(t *testing.T) {
 	home.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, b := range []*browser{fresh.browser(), home.loggedIn("ada")} {
 		body, _ := b.get("/")
-		n := len(body)
-		for _, a := range b.w.server.site.Assets() {
-			// Only a home screen asks for pictures, and only other pages for their own stylesheets.
-			if !strings.HasSuffix(a, ".png") && (!strings.HasSuffix(a, ".css") || strings.Contains(body, a)) {
-				n += len(b.body(b.do(httptest.NewRequest("GET", a, nil))))
-			}
-		}
+		n := len(body) + b.weigh(body, map[string]bool{})
 		if n > 60<<10 {
 			t.Errorf("%d bytes", n)
 		}
@@ -347,6 +341,20 @@ func TestPagesFitTheBudget(t *testing.T) {
 			t.Error("the page asks elsewhere, or styles in place")
 		}
 	}
+}
+
+// weigh returns the bytes of what a page or script names, and of what that imports. Only a
+// home screen asks for pictures.
+func (b *browser) weigh(text string, seen map[string]bool) (n int) {
+	for _, a := range b.w.server.site.Assets() {
+		imported := strings.Contains(text, `from "./`+a[strings.LastIndex(a, "/")+1:])
+		if !seen[a] && !strings.HasSuffix(a, ".png") && (imported || strings.Contains(text, a)) {
+			seen[a] = true
+			asset := b.body(b.do(httptest.NewRequest("GET", a, nil)))
+			n += len(asset) + b.weigh(asset, seen)
+		}
+	}
+	return n
 }
 
 // TestOneLineIsReadOut: on each page one line alone, and none of what changes by itself

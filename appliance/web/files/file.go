@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"redhen/appliance/kind"
+	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
@@ -20,6 +21,7 @@ type place struct {
 	space string
 	path  string // clean
 	fs    *space.FS
+	inbox *Inbox // nil: what is uploaded goes to path
 }
 
 // place finds what a path under /files/, /get/ or /removed/ means.
@@ -142,6 +144,7 @@ type fileBody struct {
 	Folders  []string // where it can go
 	In       string   // the folder it is in
 	Author   string
+	Whole    string // the page that has it on the whole screen, if it is a photo or a film
 	Where    whereBody
 }
 
@@ -157,6 +160,9 @@ func (p place) showFile(info space.Info, f *page.Form) error {
 	sight := p.sight()
 	if body.Kind = string(sight.Kind.Class); sight.Kind.Shown() {
 		body.Type, body.Text, body.Cut = sight.Kind.Media, sight.Text, sight.More
+	}
+	if taken.Is(info.Name) {
+		body.Whole = p.urlOf("/photo", info.Path)
 	}
 	people := p.people()
 	body.Author = people[info.Author]

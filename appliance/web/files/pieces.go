@@ -34,6 +34,7 @@ type pieceAnswer struct {
 	Kept  int    `json:"kept,omitempty"`
 	Why   string `json:"why,omitempty"`
 	Again bool   `json:"again,omitempty"`
+	Draw  string `json:"draw,omitempty"` // see Inbox
 }
 
 func (q *request) answerPiece(code int, a pieceAnswer) error {
@@ -74,37 +75,60 @@ type coming struct {
 	*space.FS
 	path     string
 	modified time.Time
+	inbox    *Inbox // if not nil, it says where the name of path goes
 }
 
 var _ upload.Store = coming{}
 
 // Name implements upload.Store.
 func (a coming) Name(ctx context.Context, c manifest.Content) (space.Answer, error) {
-	return a.Arrive(ctx, a.path, c, a.modified)
+	if a.inbox == nil {
+		return a.Arrive(ctx, a.path, c, a.modified)
+	}
+	_, name := space.Split(a.path)
+	dir, err := a.ArriveFolder(ctx, a.inbox.Folder(ctx, a.FS, name, c, a.modified))
+	if err != nil {
+		return space.Answer{}, err
+	}
+	return a.Arrive(ctx, space.Join(dir, name), c, a.modified)
 }
 
 func (q *request) beginUpload() error {
 	q.R.SetPathValue("path", space.Fit(q.R.PathValue("path")))
 	p, err := q.place()
 	if err != nil {
-		return q.pieceState("", upload.State{}, err)
+		return q.refusePiece(err)
 	}
 	if q.R.FormValue("folder") != "" {
 		at, err := p.fs.ArriveFolder(q.R.Context(), p.path)
 		if err != nil {
-			return q.pieceState("", upload.State{}, err)
+			return q.refusePiece(err)
 		}
-		return q.answerPiece(http.StatusOK, pieceAnswer{Begin: p.urlOf("/upload", at)})
+		return q.answerFolder(p.urlOf("/upload", at))
 	}
+	return p.beginFile()
+}
+
+func (q *request) answerFolder(begin string) error {
+	return q.answerPiece(http.StatusOK, pieceAnswer{Begin: begin})
+}
+
+func (q *request) refusePiece(err error) error { return q.pieceState("", upload.State{}, err) }
+
+func (p place) beginFile() error {
+	q := p.request
 	size, err := strconv.ParseInt(q.R.FormValue("size"), 10, 64)
 	if err != nil || size < 0 {
-		return q.pieceState("", upload.State{}, space.ErrCut)
+		return q.refusePiece(space.ErrCut)
 	}
 	if err := p.hasFolder(); err != nil { // better now than after all of it was sent
-		return q.pieceState("", upload.State{}, err)
+		return q.refusePiece(err)
 	}
 	f := upload.File{Owner: q.Who.Account, Space: p.space, Path: p.path, Size: size, Key: q.R.FormValue("key")}
-	a := coming{FS: p.fs, path: p.path}
+	a := coming{FS: p.fs, path: p.path, inbox: p.inbox}
+	if p.inbox != nil {
+		f.Space = "" // it is no upload to that path
+	}
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
 		f.Modified, a.modified = ms, time.UnixMilli(ms)
 	}
@@ -112,6 +136,9 @@ func (q *request) beginUpload() error {
 	id, at, err := q.uploads.Begin(life, f, a)
 	if err == nil {
 		err = p.fs.Fits(q.R.Context(), size-at)
+	}
+	if _, name := space.Split(p.path); err == nil && p.inbox != nil {
+		return q.answerPiece(http.StatusOK, pieceAnswer{ID: id, At: at, Draw: p.inbox.Draw(name, id)})
 	}
 	return q.pieceState(id, upload.State{At: at}, err)
 }
@@ -121,6 +148,9 @@ func (p place) hasFolder() error {
 	dir, name := space.Split(p.path)
 	if name == "" {
 		return space.ErrIsDirectory
+	}
+	if p.inbox != nil {
+		return nil
 	}
 	info, err := p.fs.Stat(p.R.Context(), dir)
 	switch {
@@ -200,7 +230,10 @@ func (p place) uploaded() error {
 	if more, err := strconv.Atoi(f.Get("unnamed")); err == nil && more > 0 {
 		u.lines = append(u.lines, p.Say("upload.failed.more", "n", more))
 	}
-	if u.stored+u.same == 0 && !u.bad {
+	if p.inbox != nil {
+		return p.tell(&u)
+	}
+	if u.empty() {
 		p.Redirect(p.urlOf("/files", p.path)) // it was stopped, or had nothing but folders
 		return nil
 	}

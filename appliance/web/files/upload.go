@@ -6,7 +6,6 @@ import (
 	"mime/multipart"
 	"path"
 	"strings"
-	"time"
 
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
@@ -18,6 +17,7 @@ type uploaded struct {
 	same   int // files that were here already, with the same bytes
 	kept   int // the fewest houses
 	last   string
+	here   []space.Info
 	paths  map[string]bool // of those that are new
 	beside []space.Answer  // those whose name something else has
 	lines  []string
@@ -49,7 +49,10 @@ func (p place) upload() error {
 			p.store(&u, part, body.left)
 		}
 	}
-	if u.stored+u.same == 0 && !u.bad {
+	if p.inbox != nil {
+		return p.tell(&u)
+	}
+	if u.empty() {
 		f := p.NewForm()
 		f.Wrong("files", "need.files")
 		return p.showFolder(f)
@@ -75,7 +78,7 @@ func (p place) store(u *uploaded, part *multipart.Part, left int64) {
 	c, err := p.fs.Keep(p.R.Context(), space.Expect(part, left))
 	var a space.Answer
 	if err == nil {
-		a, err = p.fs.Arrive(p.R.Context(), space.Join(p.path, name), c, time.Time{})
+		a, err = coming{FS: p.fs, path: space.Join(p.path, name), inbox: p.inbox}.Name(p.R.Context(), c)
 	}
 	if err != nil {
 		if p.R.Context().Err() == nil && !errors.Is(err, space.ErrBadName) {
@@ -87,9 +90,12 @@ func (p place) store(u *uploaded, part *multipart.Part, left int64) {
 	u.add(p, a)
 }
 
+// empty reports whether nothing was sent.
+func (u *uploaded) empty() bool { return u.stored+u.same == 0 && !u.bad }
+
 // add counts one that is here.
 func (u *uploaded) add(p place, a space.Answer) {
-	u.last = a.Info.Name
+	u.last, u.here = a.Info.Name, append(u.here, a.Info)
 	if a.Same {
 		u.same++
 		return
@@ -131,7 +137,9 @@ func (u *uploaded) note(p place) page.Note {
 	if u.stored > 0 && u.same > 0 {
 		n.Lines = append(n.Lines, p.Say("upload.same.too", "n", u.same))
 	}
-	u.offer(p, &n)
+	if p.inbox == nil { // else nobody chose their places
+		u.offer(p, &n)
+	}
 	n.Lines = append(n.Lines, u.lines...)
 	return n
 }

@@ -101,11 +101,12 @@ const sendOne = async (item) => {
     if (was?.done) return item.id;
   }
   return insist(async (well) => {
-    let { id, at } = await ask("POST", `${begin}/${encode(item.name)}?size=${item.size}&modified=${item.modified}&key=${key}`);
+    let { id, at, draw } = await ask("POST", `${begin}/${encode(item.name)}?size=${item.size}&modified=${item.modified}&key=${key}`);
     item.id = id;
     for (;;) {
       const bytes = await read(item, at);
       const answer = await ask("PUT", `/uploads/${id}?at=${at}`, bytes, (n) => { item.sent = Math.min(item.size, at + n); tell(); });
+      if (answer.done && draw && item.file) await import("./draw.mjs").then(({ offer }) => offer(item.file, !/\.avif$/i.test(item.name), draw), () => {});
       if (answer.done) return id;
       at = answer.at;
       well();
@@ -325,7 +326,7 @@ if (form) {
     input.click();
   };
   files.addEventListener("click", pick(false));
-  if ("webkitdirectory" in input && matchMedia("(any-pointer: fine)").matches) { // phones choose photos
+  if (form.dataset.folder && "webkitdirectory" in input && matchMedia("(any-pointer: fine)").matches) { // phones choose photos
     const whole = Object.assign(document.createElement("button"), { type: "button", className: "quiet", textContent: form.dataset.folder });
     whole.addEventListener("click", pick(true));
     files.after(whole);
