@@ -36,9 +36,9 @@ type listingKey struct {
 	token   string
 }
 
-func mark(it Item) uint64 {
+func mark(s string) uint64 {
 	h := fnv.New64a()
-	h.Write([]byte(it.ETag()))
+	h.Write([]byte(s))
 	return h.Sum64()
 }
 
@@ -55,7 +55,7 @@ func (o *Organizer) State(ctx context.Context, files *space.FS, c Collection) (S
 	// The digest makes the token new; the items make it true, whatever was written since the digest was read.
 	lines, l, weight := []string{c.Path, c.etag}, &listing{make(map[string]uint64, len(items)), removed}, 1000
 	for _, it := range items {
-		lines, l.versions[it.Name] = append(lines, it.Name, it.ETag()), mark(it)
+		lines, l.versions[it.Name] = append(lines, it.Name, it.ETag()), mark(it.ETag())
 		weight += 50 + len(it.Path)
 	}
 	s := State{vtext.Hash(lines...), items}
@@ -81,7 +81,7 @@ func (o *Organizer) Changes(ctx context.Context, files *space.FS, c Collection, 
 	}
 	now.Items = slices.DeleteFunc(now.Items, func(it Item) bool {
 		delete(had, it.Name)
-		return then.versions[it.Name] == mark(it)
+		return then.versions[it.Name] == mark(it.ETag())
 	})
 	return now, slices.Sorted(maps.Keys(had)), nil
 }

@@ -154,8 +154,10 @@ func (im *importer) events(calendars []*vtext.Part) (all []arrival) {
 			all = append(all, arrival{p.Title, p.Calendar})
 		}
 	}
-	if n := len(calendars); n > 0 && calendars[n-1].Cut && !slices.ContainsFunc(calendars[n-1].Parts, func(p *vtext.Part) bool { return p.Cut && ical.IsEntry(p) }) {
-		im.leaveOut("", CutShort) // between two events: nobody knows how many are missing
+	for _, c := range calendars {
+		if c.Cut && !slices.ContainsFunc(c.Parts, func(p *vtext.Part) bool { return p.Cut && ical.IsEntry(p) }) {
+			im.leaveOut("", CutShort) // between two events: nobody knows how many are missing
+		}
 	}
 	return all
 }

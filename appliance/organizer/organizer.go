@@ -30,6 +30,7 @@ type Organizer struct {
 	zones     ical.Zones
 	gists     *cache[version, *gist]
 	listings  *cache[listingKey, *listing]
+	recent    recentUIDs
 	tidying   singleflight.Group
 	importing chan struct{} // full while an import runs: it holds its file in memory
 }

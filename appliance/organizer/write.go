@@ -9,15 +9,6 @@ import (
 	"redhen/appliance/space"
 )
 
-// UIDError says that a UID would be that of two items, or that an item would get another.
-type UIDError struct {
-	// Name is that of the item which is in the way.
-	Name string
-}
-
-// Error names the item.
-func (e *UIDError) Error() string { return "organizer: the UID conflicts with that of " + e.Name }
-
 // Conditions are ETags that an item must have, and must not have; "*" is any.
 type Conditions struct{ IfMatch, IfNoneMatch []string }
 
@@ -35,10 +26,13 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	}
 	a, err := files.Put(ctx, space.Join(c.Path, name), bytes.NewReader(file), space.PutOptions{
 		WriteOptions: space.WriteOptions{IfMatch: when.IfMatch}, IfNoneMatch: when.IfNoneMatch, Size: int64(len(file)), Exact: true, Record: true})
-	if err == nil && a.Created && len(when.IfNoneMatch) > 0 { // else the version may be that of another house's bytes
-		o.remember(files, c.Kind, a.Info, g)
+	if err != nil {
+		return a, err
 	}
-	return a, err
+	if folder, err := files.Stat(ctx, c.Path); err == nil {
+		o.recent.add(stateOf(files, c), folder.ETag(), g.uid)
+	}
+	return a, nil
 }
 
 // mayPut judges the UID, behind the conditions that are known to fail: apps know what to do about those.
@@ -57,18 +51,6 @@ func (o *Organizer) mayPut(ctx context.Context, files *space.FS, c Collection, n
 		return &UIDError{name}
 	}
 	return o.free(ctx, files, c, uid, name)
-}
-
-// free returns a *UIDError when an item of the collection has the UID, but for one of a name.
-func (o *Organizer) free(ctx context.Context, files *space.FS, c Collection, uid, but string) error {
-	if uid == "" {
-		return nil
-	}
-	all, err := o.Items(ctx, files, c)
-	if i := slices.IndexFunc(all, func(it Item) bool { return it.uid() == uid && it.Name != but }); i >= 0 {
-		return &UIDError{all[i].Name}
-	}
-	return err
 }
 
 // Remove removes an item, and the older files of its UID, which would else show in its place.

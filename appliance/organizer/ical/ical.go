@@ -159,6 +159,9 @@ func (r *reader) entry(p *vtext.Part) entry {
 		return e
 	}
 	e.start, e.dated = *start, true
+	if p.Get("X-MICROSOFT-CDO-ALLDAYEVENT").Text() == "TRUE" && start.wall.Equal(midnight(start.wall)) { // written as from midnight to midnight
+		e.start = stamp{wall: start.wall, date: true}
+	}
 	e.length, _ = readLength(p.Get("DURATION").Value)
 	r.repeats(p, &e)
 	return e

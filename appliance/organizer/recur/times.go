@@ -151,6 +151,9 @@ func (w walk) bases(begin, end int64) (all []int64) {
 
 // offsets returns how many seconds behind each base the rule has a time.
 func (w walk) offsets() []int64 {
+	if !w.budget.Spend(max(len(w.hours), 1) * max(len(w.minutes), 1) * max(len(w.seconds), 1)) {
+		return nil
+	}
 	all := []int64{0}
 	for i, list := range [][]int{w.hours, w.minutes, w.seconds} {
 		if w.freq <= hourly-frequency(i) {
@@ -164,7 +167,6 @@ func (w walk) offsets() []int64 {
 		}
 		all = finer
 	}
-	w.budget.Spend(len(all))
 	return all
 }
 

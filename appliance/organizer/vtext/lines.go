@@ -96,15 +96,15 @@ func (s *scanner) finish(l Prop) Prop {
 	} else if !slices.Contains([]string{"DESCRIPTION", "NOTE", "SUMMARY", "LOCATION"}, l.Name) {
 		return l
 	}
-	all := []string{l.Value}
+	var all strings.Builder
 	for ahead := *s; len(ahead.rest) > 0; *s = ahead {
 		more := ahead.unfolded()
 		if _, ok := split(more); ok || more == "" {
 			break
 		}
-		all = append(all, more)
+		all.WriteString(between + more)
 	}
-	l.Value = strings.Join(all, between)
+	l.Value += all.String()
 	return l
 }
 

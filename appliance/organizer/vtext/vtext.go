@@ -62,9 +62,12 @@ func (p *Part) Set(name, value string) {
 	p.Props = append(p.Props, Prop{Name: name, Value: value})
 }
 
+// maxPieces is how many parameters and fields of one line count: each takes far more memory than its semicolon.
+const maxPieces = 100
+
 // Parameters returns the parameters in their order.
 func (l Prop) Parameters() (all []Param) {
-	for rest := l.Params; rest != ""; {
+	for rest := l.Params; rest != "" && len(all) < maxPieces; {
 		end := 1 + unquoted(rest[1:], ';')
 		name, value, named := strings.Cut(rest[1:end], "=")
 		if !named {
@@ -126,7 +129,7 @@ func fields(value string, split bool) (all []string) {
 	var b []byte
 	for i := 0; i < len(value); i++ {
 		switch c := value[i]; {
-		case c == ';' && split:
+		case c == ';' && split && len(all) < maxPieces:
 			all, b = append(all, strings.TrimSpace(string(b))), b[:0]
 		case c != '\\' || i+1 == len(value):
 			b = append(b, c)
