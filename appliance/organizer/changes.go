@@ -59,13 +59,13 @@ func (o *Organizer) State(ctx context.Context, files *space.FS, c Collection) (S
 		weight += 50 + len(it.Path)
 	}
 	s := State{vtext.Hash(lines...), items}
-	o.listings.add(listingKey{files.Account(), c.Path + s.Token}, l, weight)
+	o.listings.Add(listingKey{files.Account(), c.Path + s.Token}, l, weight)
 	return s, nil
 }
 
 // Changes returns the token of now, the items that are new or changed since another token, and the names that are gone.
 func (o *Organizer) Changes(ctx context.Context, files *space.FS, c Collection, since string) (now State, gone []string, err error) {
-	then, known := o.listings.get(listingKey{files.Account(), c.Path + since})
+	then, known := o.listings.Get(listingKey{files.Account(), c.Path + since})
 	if now, err = o.State(ctx, files, c); err != nil || now.Token == since {
 		return State{Token: now.Token}, nil, err
 	}

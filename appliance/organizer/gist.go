@@ -77,7 +77,7 @@ func (o *Organizer) gistOf(kind Kind, file []byte) (*gist, error) {
 }
 
 func (o *Organizer) remembered(files *space.FS, kind Kind, info space.Info) (*gist, bool) {
-	return o.gists.get(version{files.Account(), kind, info.Node, info.Version})
+	return o.gists.Get(version{files.Account(), kind, info.Node, info.Version})
 }
 
 func (o *Organizer) remember(files *space.FS, kind Kind, info space.Info, g *gist) {
@@ -87,7 +87,7 @@ func (o *Organizer) remember(files *space.FS, kind Kind, info space.Info, g *gis
 	} else if g.card != nil {
 		weight += g.card.Weight()
 	}
-	o.gists.add(version{files.Account(), kind, info.Node, info.Version}, g, weight)
+	o.gists.Add(version{files.Account(), kind, info.Node, info.Version}, g, weight)
 }
 
 // load returns the bytes of a file, none of one above MaxItem, and which version they are.

@@ -15,6 +15,7 @@ package organizer
 import (
 	"golang.org/x/sync/singleflight"
 
+	"redhen/appliance/organizer/cache"
 	"redhen/appliance/organizer/ical"
 )
 
@@ -28,8 +29,8 @@ const (
 // what it has read. It may be used from many goroutines.
 type Organizer struct {
 	zones     ical.Zones
-	gists     *cache[version, *gist]
-	listings  *cache[listingKey, *listing]
+	gists     *cache.Cache[version, *gist]
+	listings  *cache.Cache[listingKey, *listing]
 	recent    recentUIDs
 	tidying   singleflight.Group
 	importing chan struct{} // full while an import runs: it holds its file in memory
@@ -38,8 +39,8 @@ type Organizer struct {
 // New returns the organizer of a box.
 func New() *Organizer {
 	return &Organizer{
-		gists:     newCache[version, *gist](gistRoom),
-		listings:  newCache[listingKey, *listing](listingRoom),
+		gists:     cache.New[version, *gist](gistRoom),
+		listings:  cache.New[listingKey, *listing](listingRoom),
 		importing: make(chan struct{}, 1),
 	}
 }

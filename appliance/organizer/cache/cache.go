@@ -1,10 +1,12 @@
-package organizer
+// Package cache remembers values in bounded memory.
+package cache
 
 import "sync"
 
-// A cache holds values up to a weight. It forgets by chance: were it the oldest, a calendar
+// Cache holds values up to a weight. It forgets by chance: were it the oldest, a calendar
 // that is a little too large would find nothing each time that it is read through.
-type cache[K comparable, V any] struct {
+// It may be used from many goroutines.
+type Cache[K comparable, V any] struct {
 	mu     sync.Mutex // guards what follows
 	room   int        // the weight that may still come
 	values map[K]weighed[V]
@@ -15,19 +17,21 @@ type weighed[V any] struct {
 	weight int
 }
 
-func newCache[K comparable, V any](room int) *cache[K, V] {
-	return &cache[K, V]{room: room, values: map[K]weighed[V]{}}
+// New returns one with room for so much weight.
+func New[K comparable, V any](room int) *Cache[K, V] {
+	return &Cache[K, V]{room: room, values: map[K]weighed[V]{}}
 }
 
-func (c *cache[K, V]) get(key K) (V, bool) {
+// Get returns the value of a key, if it is still there.
+func (c *Cache[K, V]) Get(key K) (V, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w, ok := c.values[key]
 	return w.value, ok
 }
 
-// add keeps the value that a key has already.
-func (c *cache[K, V]) add(key K, value V, weight int) {
+// Add makes room for a value; a key that has one keeps it.
+func (c *Cache[K, V]) Add(key K, value V, weight int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, there := c.values[key]; there {
