@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/organizer"
 	"redhen/appliance/space"
 	"redhen/appliance/space/spacetest"
+	"redhen/appliance/words"
 )
 
 const (
@@ -34,11 +35,12 @@ type app struct {
 	door  *caldav.Door
 	store *spacetest.Store
 	files *space.FS
+	words *words.Words
 }
 
 func newApp(t testing.TB) *app {
 	store := spacetest.New(t)
-	return &app{t, caldav.New(organizer.New()), store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now})}
+	return &app{t, caldav.New(organizer.New()), store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now}), words.English()}
 }
 
 // A reply is an answer of the door; a refusal has its precondition as its body.
@@ -54,7 +56,7 @@ func (a *app) ask(method, target, body string, headers ...string) reply {
 		r.Header.Set(pair[0], pair[1])
 	}
 	w := httptest.NewRecorder()
-	err := a.door.Serve(caldav.Call{W: w, R: r, Login: "robin", FullName: "Robin <Test>", Files: a.files})
+	err := a.door.Serve(caldav.Call{W: w, R: r, Login: "robin", FullName: "Robin <Test>", Files: a.files, Words: a.words})
 	if err != nil && w.Body.Len() > 0 {
 		a.t.Errorf("%s %s: %v behind an answer", method, target, err)
 	}

@@ -80,7 +80,7 @@ func (q *request) homeResource(home space.Info) resource {
 func (q *request) collectionResource(c organizer.Collection, token string) resource {
 	d, props := dialectOf(c.Kind), storedProps(c.Props)
 	props[dav("resourcetype")] = "<d:collection/><" + d.prefix + d.collection + "/>"
-	props[dav("displayname")] = davxml.Text(c.Title)
+	props[dav("displayname")] = davxml.Text(q.title(c))
 	props[dav("sync-token")] = tokenStart + token
 	props[dav("supported-report-set")] = reports("d:sync-collection", d.prefix+d.collection+"-multiget", d.prefix+d.collection+"-query")
 	props[davxml.Name(davxml.CalServer, "getctag")] = tokenStart + token
@@ -97,6 +97,14 @@ func (q *request) collectionResource(c organizer.Collection, token string) resou
 		props[name] = c.Colour
 	}
 	return resource{q.at.collectionHref(c.Name), props}
+}
+
+// title is that of a collection; the one that everybody has at first is called as on the pages.
+func (q *request) title(c organizer.Collection) string {
+	if c.Title == organizer.Personal && len(c.Props[organizer.TitleProp]) == 0 {
+		return q.Words.Say("agenda.personal")
+	}
+	return c.Title
 }
 
 func (q *request) itemResource(it organizer.Item) resource {

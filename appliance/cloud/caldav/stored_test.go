@@ -3,6 +3,8 @@ package caldav_test
 import (
 	"strings"
 	"testing"
+
+	"redhen/appliance/words"
 )
 
 func TestPropertiesChangeAllOrNone(t *testing.T) {
@@ -15,6 +17,12 @@ func TestPropertiesChangeAllOrNone(t *testing.T) {
 	a.ask("PROPPATCH", personal, document("propertyupdate", "<remove>"+props("displayname")+"</remove>")).is(207, "200 OK")
 	equal(t, a.propfind(personal, "0", "displayname").prop(personal, "displayname"), "Personal")
 	a.proppatch(principal, "<displayname>New</displayname>").is(207, "403 Forbidden")
+}
+
+func TestTheFirstCalendarIsCalledInThePersonsLanguage(t *testing.T) {
+	a := newApp(t)
+	a.words = words.Named("de")
+	equal(t, a.propfind(calendars, "1", "displayname").prop(personal, "displayname"), "Persönlich")
 }
 
 func TestWhichCollectionsAreMade(t *testing.T) {
