@@ -52,11 +52,11 @@ func (c *canvas) fields() {
 func (c *canvas) poppies() {
 	sun := c.heaven(.45, .2, .05)
 	c.clouds(sun, .16, .3)
-	c.meadows(.44, c.w-sun, 0xb5c772, 0x6e9c4c)
+	c.meadows(.4, c.w-sun, 0xb5c772, 0xe6c860, 0x86ad52, 0x5f9347)
 	n := c.many(330)
 	for i := range n {
 		t := math.Pow(float64(i)/float64(n), 4)
-		x, y, r := c.between(0, c.w), .63+math.Sqrt(t)*.3+c.between(-.01, .05), .003+t*t*c.between(.015, .045)+t*.006
+		x, y, r := c.between(0, c.w), .68+math.Sqrt(t)*.25+c.between(-.01, .05), .003+t*t*c.between(.015, .045)+t*.006
 		c.fill(blade(point{x, y}, point{x + r*c.between(-1, 1), y + r*9}, r*.16, r*c.between(-.5, .5)), flat(c.lit(0x2c5a34)))
 		put, red := c.stamp(x, y, r), c.lit(0xf0452a).to(c.lit(0xc5281e), c.dice.Float64())
 		put(outline(-1.3, -.7, -.3, -1.1, .1, -.75, .7, -1.1, 1.3, -.4, .7, .7, -.7, .7).round(), red.to(c.near, .18))
@@ -68,7 +68,7 @@ func (c *canvas) poppies() {
 func (c *canvas) yard() {
 	sun := c.heaven(.55, .2, .06)
 	c.clouds(sun, .16, .3)
-	c.meadows(.46, c.w*.14, 0xa9c274, 0xd8c867)
+	c.meadows(.44, c.w*.8, 0xa9c274, 0xd8c867, 0x9dbb68, 0x9dbb68)
 	for _, y := range []float64{.64, .72} {
 		c.fill(box(-.01, y, c.w+.02, .018), flat(c.lit(0xe6d9bd)))
 	}

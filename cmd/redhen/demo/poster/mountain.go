@@ -51,7 +51,7 @@ func (c *canvas) snow() {
 		}
 		c.fill(c.below(ground, 1.01), fade(white, blue, y-.02, y+.26))
 		if i == 1 {
-			c.house(sun, ground(sun)+.05, .1, 0xb83a26, white)
+			c.house(sun, ground(sun)+.06, .12, 0xb83a26, blue.to(c.middle, .25))
 		}
 	}
 	for i := range 3 {
