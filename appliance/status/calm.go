@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"redhen/appliance/words"
@@ -49,6 +50,15 @@ type Calm struct {
 	houses int
 }
 
+// LeadsTo reports whether the line says what a fault says, and has a button that leads to it.
+func (c Calm) LeadsTo(f Fault) bool {
+	return slices.Contains(map[Todo][]Code{
+		DoHelp:     {CodeOneHouse, CodeLastCopy, CodeLastRoom},
+		DoSeeLost:  {CodeBytesMissing, CodeNoCopy, CodeListLoss},
+		DoMakeRoom: {CodeDiskFull},
+	}[c.Do], f.Code)
+}
+
 // Kept is all that the calm line is made of: how the files of one person are kept.
 type Kept struct {
 	Now    time.Time
@@ -56,6 +66,8 @@ type Kept struct {
 	Wanted int // copies
 	// Lost counts the files that no house has the bytes of, though all were asked; Some: nobody counted.
 	Lost int
+	// LostPhotos: all of them are pictures.
+	LostPhotos bool
 	// ListDamaged: not all of the list of the files can be read, and no other house has it.
 	ListDamaged bool
 	// Nowhere: no house has them any more. Last is the only one that will keep them. Crowded: no second one has room.
@@ -161,6 +173,8 @@ func (k Kept) row(w *words.Words, all string) Calm {
 		c := line(RedEgg, "calm.lost", "n", k.Lost)
 		if k.Lost == Some {
 			c = line(RedEgg, "calm.lost.some")
+		} else if k.LostPhotos {
+			c = line(RedEgg, "calm.lost.photos", "n", k.Lost)
 		}
 		c.Do = DoSeeLost
 		return c
@@ -219,6 +233,8 @@ func (k Kept) beside(w *words.Words, s sorted) string {
 		return k.away(w, long) + " " + w.Say("calm.away.ask", "n", len(long))
 	case len(brief) > 0:
 		return k.away(w, brief)
+	case len(s.whole) == 2 && k.Wanted > 2 && len(s.growing) > 0:
+		return w.Say("calm.third")
 	case len(s.whole) < k.Wanted && len(s.growing) > 0:
 		return w.Say("calm.more")
 	}

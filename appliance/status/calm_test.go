@@ -33,6 +33,7 @@ func TestTheCalmLine(t *testing.T) {
 		want Calm
 	}{
 		{"a loss", with(three, func(k *Kept) { k.Lost = 3 }), Calm{RedEgg, "3 files are lost.", "", DoSeeLost, 3}},
+		{"a loss of photos", with(three, func(k *Kept) { k.Lost, k.LostPhotos = 3, true }), Calm{RedEgg, "3 photos are lost.", "", DoSeeLost, 3}},
 		{"a loss that nobody counted", with(three, func(k *Kept) { k.Lost = Some }), Calm{RedEgg, "Some files are lost.", "", DoSeeLost, 3}},
 		{"just started, heard none", with(kept(here(0), silent("Oak Street", 5*time.Hour), silent("Elm Road", 2*time.Hour)), func(k *Kept) { k.Waking = true }),
 			Calm{DashedEgg, "All yours was in 3 houses at 10:00.", "", "", 3}},
@@ -71,7 +72,9 @@ func TestTheCalmLine(t *testing.T) {
 		{"away since this morning", kept(here(0), silent("Elm Road", 3*time.Hour)), Calm{WholeEgg, "All yours is in 2 houses.", "Elm Road has been away since 09:00.", "", 2}},
 		{"away for seconds", kept(here(0), silent("Elm Road", 3*time.Second)), Calm{WholeEgg, "All yours is in 2 houses.", "", "", 2}},
 		{"a third is being filled", kept(here(0), has("Elm Road", 0), Keeping{House: "Oak Street"}),
-			Calm{WholeEgg, "All yours is in 2 houses.", "One more house is being filled.", "", 2}},
+			Calm{WholeEgg, "All yours is in 2 houses.", "A third house is being filled.", "", 2}},
+		{"a fourth is being filled", with(kept(here(0), has("Elm Road", 0), has("Ash Hill", 0), Keeping{House: "Oak Street"}), func(k *Kept) { k.Wanted = 4 }),
+			Calm{WholeEgg, "All yours is in 3 houses.", "One more house is being filled.", "", 3}},
 	} {
 		if got := tc.k.Calm(nil, "all yours"); got != tc.want {
 			t.Errorf("%s:\n got %+v\nwant %+v", tc.name, got, tc.want)

@@ -22,12 +22,12 @@ func TestChecksInWords(t *testing.T) {
 		{
 			scrub.Status{Last: scrub.Round{Began: 1, Ended: ended, Bytes: 3e9, Bad: 2, BadLists: 1}, Round: scrub.Round{Began: 5, Bytes: 30}, Total: 100},
 			"checked yesterday 10:00, 2 pieces and 1 list bad; being checked now, 30 % done",
-			"Read everything again that this box keeps, 3.0 GB. 2 pieces and 1 list had gone bad. The box mends that by itself; the status page says whether anything is lost. If this comes back often, replace the card or disk of this box.",
+			"Read everything again that this box keeps, 3.0 GB. 2 pieces and 1 list had gone bad. The box mends that by itself; the page “Circle” says whether anything is lost. If this comes back often, replace the card or disk of this box.",
 		},
 		{
 			scrub.Status{Last: scrub.Round{Began: 1, Ended: ended, Bad: 3, Left: 2}},
 			"checked yesterday 10:00, 3 pieces bad, 2 of them not to be had elsewhere yet",
-			"Read everything again that this box keeps, 0 bytes. 3 pieces had gone bad, and 2 of them no house in reach has. If a house that is away has them, they come by themselves; the status page says whether anything is lost. Replace the card or disk of this box.",
+			"Read everything again that this box keeps, 0 bytes. 3 pieces had gone bad, and 2 of them no house in reach has. If a house that is away has them, they come by themselves; the page “Circle” says whether anything is lost. Replace the card or disk of this box.",
 		},
 	} {
 		c := CheckOf(nil, tc.st, noon)

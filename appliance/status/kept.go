@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/kind"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -38,11 +39,16 @@ func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 		k.Lost = Some
 	}
 	if paths, counted := f.Broken[sp.ID]; counted { // an old version is no file
-		k.Lost = len(paths)
+		k.Lost, k.LostPhotos = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, noPicture)
 	}
 	here := t.shard(f.Self, sp.ID)
 	k.ListDamaged = isLoss(here.Damaged) || len(f.Circle.Boxes) == 1 && isListDamaged(here.Failed)
 	return k
+}
+
+func noPicture(path string) bool {
+	k, _ := kind.OfName(path)
+	return k.Class != kind.Picture
 }
 
 // countUnled counts a space that nobody leads just now at the houses in reach that still have all of it.
@@ -155,6 +161,14 @@ func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
 		}
 	}
 	return r.everything(w, keeper)
+}
+
+// Spread reports whether two houses have had everything in the space of a name, whatever became of them since.
+func (r Report) Spread(name string) bool {
+	return slices.ContainsFunc(r.kept, func(k keptSpace) bool {
+		s := k.sort()
+		return k.name == name && len(s.whole)+len(s.had) > 1
+	})
 }
 
 // Broken returns the paths of the lost files in the space of a name, for those who may read it.

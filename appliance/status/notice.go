@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,17 +20,24 @@ type Notice struct {
 // noticeSilence is how long a house may be silent before people are bothered with it: somebody may be on holiday.
 const noticeSilence = 7 * 24 * time.Hour
 
-// Notices picks from the faults that a person is told those that must not wait for their next visit.
+// FaultsPath is the page that tells of all faults.
+const FaultsPath = "/circle#faults"
+
+// Grave picks from the faults that a person is told those that must not wait until they ask.
+func (r Report) Grave(told []Fault) []Fault {
+	return slices.DeleteFunc(slices.Clone(told), func(f Fault) bool {
+		return f.Weight == Note && f.Code != CodeDiskErrors && (!silence(f.Code) || r.Time.Sub(f.Since) < noticeSilence)
+	})
+}
+
+// Notices are the Grave faults, for an app.
 func (r Report) Notices(told []Fault) (list []Notice) {
 	alike := map[string]int{}
-	for _, f := range told {
-		if f.Weight == Note && f.Code != CodeDiskErrors && (!silence(f.Code) || r.Time.Sub(f.Since) < noticeSilence) {
-			continue
-		}
+	for _, f := range r.Grave(told) {
 		key := fmt.Sprint(f.Code, f.Spaces)
 		alike[key]++
 		text := strings.Join(strings.Fields(f.Lost+" "+f.Heals+" "+f.Do), " ")
-		list = append(list, Notice{fmt.Sprint(key, alike[key]), f.What, text, "/#faults", f.Since})
+		list = append(list, Notice{fmt.Sprint(key, alike[key]), f.What, text, FaultsPath, f.Since})
 	}
 	return list
 }

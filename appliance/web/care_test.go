@@ -638,7 +638,7 @@ func TestSameHouse(t *testing.T) {
 		t.Error("a box that is far is asked about")
 	}
 	w.near = []ident.BoxID{boxKey(2).BoxID(), w.key.BoxID()}
-	body, _ := b.get("/")
+	body, _ := b.get("/circle")
 	has(t, body, "Olive is on the same network as this box, as if Oak Street and Mill Lane were one house.")
 	body, _ = b.get("/box/care")
 	has(t, body, "Same house?", "No, in another house", "Have one of the two leave the circle")
@@ -646,7 +646,7 @@ func TestSameHouse(t *testing.T) {
 	has(t, body, "Same house?")
 	body, _ = b.post("/box/elsewhere", "which", string(boxKey(2).BoxID()))
 	has(t, body, "Olive stands in another house, by your word.")
-	for _, path := range []string{"/", "/box/care"} {
+	for _, path := range []string{"/circle", "/box/care"} {
 		if body, _ := b.get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
 			t.Errorf("%s asks again", path)
 		}

@@ -11,21 +11,27 @@ import (
 )
 
 // deed is something that a person has to do, a note of its own on their first page, with one button.
-type deed struct{ Head, Text, Path, Button string }
+type deed struct {
+	// Key is the same as long as it is the same matter, whatever the language and the day.
+	Key                      string
+	Head, Text, Path, Button string
+	// says is the kind of fault that it tells better, with a button; empty: none.
+	says status.Code
+}
+
+// matters is all that whoever looks is told, on pages and in their app: what they have to do,
+// and the faults that are not said by that.
+func (q *request) matters(r status.Report) ([]deed, []status.Fault) {
+	deeds := q.deeds(r)
+	return deeds, slices.DeleteFunc(r.ToldTo(q.Who.Name, q.IsKeeper()), func(f status.Fault) bool {
+		return slices.ContainsFunc(deeds, func(d deed) bool { return d.says == f.Code })
+	})
+}
 
 // deeds lists what whoever looks has to do.
 func (q *request) deeds(r status.Report) (list []deed) {
 	if q.IsKeeper() {
-		for _, p := range q.cfg.Desk.Pending() {
-			a := p.Application
-			list = append(list, deed{q.Say("home.waiting"), q.Say("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName), "/invite/box", q.Say("home.waiting.link")})
-		}
-		for _, b := range q.cfg.Returns.Returns() {
-			if b.TooOld {
-				continue // nothing to answer yet; the report tells of it
-			}
-			list = append(list, deed{q.Say("returns.head", "box", b.Name), q.Say("returns.text", "box", b.Name, "house", b.House), "/circle/home", q.Say("home.waiting.link")})
-		}
+		list = q.atTheDoor()
 	}
 	for _, p := range r.Petitions {
 		if asks(p, q.Who.Account) {
@@ -34,6 +40,24 @@ func (q *request) deeds(r status.Report) (list []deed) {
 	}
 	if d, ok := q.burnt(r); ok {
 		list = append(list, d)
+	}
+	return list
+}
+
+// atTheDoor are the boxes that ask to join, or to come home.
+func (q *request) atTheDoor() (list []deed) {
+	look := q.Say("home.waiting.link")
+	for _, p := range q.cfg.Desk.Pending() {
+		a := p.Application
+		list = append(list, deed{Key: "joins " + string(p.Box), Path: "/invite/box", Button: look,
+			Head: q.Say("home.waiting"), Text: q.Say("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName)})
+	}
+	for _, b := range q.cfg.Returns.Returns() {
+		if b.TooOld {
+			continue // nothing to answer yet; the report tells of it
+		}
+		list = append(list, deed{Key: "returns " + string(b.Box), Path: "/circle/home", Button: look, says: status.CodeReturned,
+			Head: q.Say("returns.head", "box", b.Name), Text: q.Say("returns.text", "box", b.Name, "house", b.House)})
 	}
 	return list
 }
@@ -50,7 +74,8 @@ func (q *request) secondWord(p status.Petition) deed {
 		head, said = "deed.stolen", "deed.stolen.said"
 	}
 	text := q.Say(said, "by", q.Words.List(p.By), "since", q.When(p.Since)) + " " + q.Say("deed.needs", "n", p.Needs)
-	return deed{words.Capital(q.Say(head, "place", place)), text, "/circle/gone?box=" + url.QueryEscape(string(p.ID)), q.Say("deed.answer")}
+	return deed{Key: head + " " + string(p.ID), Head: words.Capital(q.Say(head, "place", place)), Text: text,
+		Path: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), Button: q.Say("deed.answer"), says: status.CodePetition}
 }
 
 // burnt tells somebody who kept a box, of which nothing is heard any more, how to get a new one.
@@ -67,12 +92,12 @@ func (q *request) burnt(r status.Report) (d deed, ok bool) {
 			return d, false // there is one that runs
 		case b.Status == roster.StatusActive:
 			ok = true
-			d = deed{q.Say("deed.silent", "place", place), q.Say("deed.silent.text"), "/circle/new", q.Say("deed.new")}
+			d = deed{Key: "silent " + string(b.ID), Head: q.Say("deed.silent", "place", place), Text: q.Say("deed.silent.text")}
 		case !ok && (b.Status == roster.StatusGone || b.Status == roster.StatusStolen):
 			ok = true
-			d = deed{q.Say("deed.burnt", "place", place), q.Say("deed.burnt.text"), "/circle/new", q.Say("deed.new")}
+			d = deed{Key: "burnt " + string(b.ID), Head: q.Say("deed.burnt", "place", place), Text: q.Say("deed.burnt.text")}
 		}
 	}
-	d.Head = words.Capital(d.Head)
+	d.Head, d.Path, d.Button = words.Capital(d.Head), "/circle/new", q.Say("deed.new")
 	return d, ok
 }

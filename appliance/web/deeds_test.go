@@ -32,9 +32,11 @@ func TestAfterAFire(t *testing.T) {
 	has(t, body, "Have the old one given up", "Call Ada Brown and Ben Carter.", "Log in as before", "“cleo”")
 
 	ada.post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", password)
-	body, _ = ada.get("/")
+	body, _ = ada.get("/circle")
 	has(t, body, "Ada Brown said that Hilda at Hill Farm was stolen.", "Call whoever can say so: Ben Carter.")
 	lacks(t, body, "Was Hilda at Hill Farm stolen?")
+	body, _ = ben.get("/circle")
+	lacks(t, body, "Call whoever can say so")
 	body, _ = ben.get("/")
 	has(t, body, "Was Hilda at Hill Farm stolen?", "Ada Brown said so", "It counts as soon as you say so, too.")
 	lacks(t, body, "Call whoever can say so")

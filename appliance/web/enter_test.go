@@ -177,7 +177,9 @@ func TestForgottenPassword(t *testing.T) {
 	body, _ = friend.post(path, "password", "short")
 	has(t, body, "easy to guess")
 	body, _ = friend.post(path, "password", "a new one for ben")
-	has(t, body, "Your new password holds.", "Ben Carter has a new password, set with the help of Ada Brown.")
+	has(t, body, "Your new password holds.")
+	diary, _ := friend.get("/circle")
+	has(t, diary, "Ben Carter has a new password, set with the help of Ada Brown.")
 	if strings.Contains(body, "in hand") {
 		t.Error("the diary says that somebody had a box in hand")
 	}

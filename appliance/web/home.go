@@ -1,11 +1,9 @@
 package web
 
 import (
-	"html/template"
 	"slices"
 
 	"redhen/appliance/status"
-	"redhen/appliance/web/drawing"
 	"redhen/appliance/web/page"
 	"redhen/provision/p2p/localname"
 )
@@ -51,109 +49,52 @@ func (q *request) nearby() (list []nearBox) {
 	return list
 }
 
-// homeBody is the page that answers "is everything safe?".
+// homeBody is the first page of somebody who is logged in. Its two parts are kept up to date
+// each by itself, so that the news never waits for the things.
 type homeBody struct {
-	status.Report
-	Calm    status.Calm // about the files of whoever looks
-	Drawing template.HTML
-	Deeds   []deed
-	Days    []diaryDay
-	Checked string
-	Told    []status.Fault
-	Rows    []homeRow
-	Broken  bool // some house is not reached directly
-	Keeper  bool
-	// Known is false when the circle could not be asked.
-	Known bool
+	News   news
+	Things things
 }
 
-// diaryDay are the lines of one day.
-type diaryDay struct {
-	Day   string
-	Lines []status.Line
+// news is the calm line, and what a person has to do.
+type news struct {
+	Calm  status.Calm
+	Calls []deed
 }
 
-const diaryLines = 30
-
-// rank puts one's own files first and the circle's records last.
-func (q *request) rank(s status.Space) int {
-	switch s.Name {
-	case q.Who.Name:
-		return 0
-	case "":
-		return 2
+func (q *request) news() news {
+	r, ok := q.report()
+	if !ok {
+		return news{Calm: status.Calm{Egg: status.DashedEgg, Text: q.Say("home.unknown")}}
 	}
-	return 1
-}
-
-// homeRow is one box in the table below the drawing.
-type homeRow struct{ House, Box, Reached, Why, Do, Seen, Room string }
-
-func (q *request) home() (h homeBody) {
-	r, err := q.cfg.Status.Report(q.R.Context())
-	if err != nil {
-		q.cfg.Logger.Warn("report", "err", err)
-		return h
-	}
-	h = homeBody{Report: r, Known: true, Checked: r.Time.Format("15:04"), Drawing: drawing.Circle(r, q.Words)}
-	h.Keeper = q.IsKeeper()
-	h.Calm, h.Told = r.Mine(q.Words, q.Who.Name, h.Keeper), r.ToldTo(q.Who.Name, h.Keeper)
-	h.Spaces = slices.Clone(h.Spaces) // the report is everybody's
-	slices.SortStableFunc(h.Spaces, func(a, b status.Space) int { return q.rank(a) - q.rank(b) })
-	h.tabulate(q)
-	h.Deeds = q.deeds(r)
-	asked := func(f status.Fault) bool { return f.Code == status.CodeReturned || f.Code == status.CodePetition }
-	if len(h.Deeds) > 0 { // they say it, and have the button
-		h.Told = slices.DeleteFunc(h.Told, asked)
-	}
-	lines, err := q.cfg.Status.DiaryFor(q.Who.Account, q.Words, diaryLines)
-	if err != nil {
-		q.cfg.Logger.Warn("diary", "err", err)
-	}
-	for _, l := range lines {
-		if n := len(h.Days); n == 0 || h.Days[n-1].Day != l.Day {
-			h.Days = append(h.Days, diaryDay{Day: l.Day})
+	calm := r.Mine(q.Words, q.Who.Name, q.IsKeeper())
+	deeds, told := q.matters(r)
+	grave := r.Grave(slices.DeleteFunc(told, calm.LeadsTo))
+	if len(grave) > 0 { // one note for all: the circle's page has each with its help
+		d := deed{Key: "faults", Head: grave[0].What, Text: grave[0].Lost, Path: status.FaultsPath, Button: q.Say("home.do.help")}
+		if len(grave) > 1 {
+			d.Text += " " + q.Say("home.more", "n", len(grave)-1)
 		}
-		l.Lost = status.BesideLoss(q.Words, r.Faults, l.Lost)
-		last := &h.Days[len(h.Days)-1]
-		last.Lines = append(last.Lines, l)
+		deeds = append(deeds, d)
 	}
-	return h
-}
-
-// tabulate says in rows what the drawing shows.
-func (h *homeBody) tabulate(q *request) {
-	for _, house := range h.Houses {
-		h.Broken = h.Broken || house.Reached.How == status.Through || house.Reached.How == status.Away
-		for i, b := range house.Boxes {
-			row := homeRow{House: house.Name, Reached: b.Reached.Words, Room: "–", Seen: "–"}
-			if i == 0 && (house.Way.Do != "" || house.Reached.How == status.Through) {
-				row.Why, row.Do = house.Way.Why, house.Way.Do
-			}
-			if len(house.Boxes) > 1 || b.Name != house.Name {
-				row.Box = b.Name
-			}
-			if b.Known {
-				row.Room = q.Words.Bytes(b.Used)
-			}
-			switch {
-			case b.Known:
-				row.Seen = q.Say("home.now")
-			case !b.LastSeen.IsZero():
-				row.Seen = q.When(b.LastSeen)
-			}
-			h.Rows = append(h.Rows, row)
-		}
-	}
+	return news{calm, deeds}
 }
 
 func (q *request) homePage() error {
-	return q.Show("home", page.Page{Title: q.Say("home.title"), Tab: "home", Body: q.home(), Live: true})
+	body := homeBody{q.news(), q.things(pageWaits)}
+	return q.Show("home", page.Page{Title: q.Say("nav.home"), Tab: "home", Body: body, Live: true, Wide: true, Style: "home.css"})
 }
 
 func (q *request) liveHome() error {
 	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		html, err := q.Part("home", "live", q.home())
+		html, err := q.Part("home", "live", q.news())
+		return html, nil, err
+	})
+}
+
+func (q *request) liveThings() error {
+	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
+		html, err := q.Part("home", "things", q.things(lookWaits))
 		return html, nil, err
 	})
 }

@@ -18,9 +18,9 @@ func (s *Server) Notices(r *http.Request, who ident.AccountID, login string) (li
 	if err != nil {
 		return nil, err
 	}
-	deeds, told := q.deeds(report), report.ToldTo(login, q.IsKeeper())
+	deeds, told := q.matters(report)
 	for _, d := range deeds {
-		list = append(list, status.Notice{Key: d.Path + d.Head, Head: d.Head, Text: d.Text, Path: d.Path})
+		list = append(list, status.Notice{Key: d.Key, Head: d.Head, Text: d.Text, Path: d.Path})
 	}
 	return append(list, report.Notices(told)...), nil
 }

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/home"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
 	"redhen/provision/ident"
@@ -16,15 +16,14 @@ import (
 	"redhen/raftnode/directory"
 )
 
-// circleBody is the page of the people and boxes of a circle.
+// circleBody is the page of a circle: how safe everything is, its boxes and its people.
 type circleBody struct {
+	Safety *safety
 	People []person
-	Houses []houseBoxes
+	Boxes  []boxLine
 	Left   []formerBox // for keepers
 	Keeper bool
 	Open   []openInvitation
-	// Returns are boxes that were given up and ask to come home.
-	Returns []home.Return
 	// Naming is set where the circle can have a public name, Domain is the one it has.
 	Naming bool
 	Domain string
@@ -37,15 +36,14 @@ type person struct {
 	You                           bool
 }
 
-type houseBoxes struct {
-	Name  string
-	Boxes []boxLine
-}
-
 type boxLine struct {
-	Name, Keeper string
-	Here         bool // it is this box
-	Yours        bool // the person keeps it
+	ID                  ident.BoxID
+	House, Name, Keeper string
+	Here                bool // it is this box
+	Yours               bool // the person keeps it
+	// Reached says how it is; Why and Do explain a detour. Room is known while it answers, Seen while it does not.
+	Reached, Why, Do, Room, Seen string
+	Away                         bool
 }
 
 // formerBox is a box that left the circle, and may turn out to be in wrong hands.
@@ -73,40 +71,54 @@ func (q *request) formerBoxes() (list []formerBox) {
 }
 
 func (q *request) circlePage() error {
-	accounts, err := q.cfg.Circle.Accounts()
+	body, err := q.circle()
 	if err != nil {
 		return err
 	}
+	return q.Show("circle", page.Page{Title: q.Say("circle.title"), Tab: "circle", Body: body, Live: true, Wide: true, Style: "circle.css"})
+}
+
+func (q *request) liveCircle() error {
+	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
+		body, err := q.circle()
+		if err != nil {
+			return "", nil, err
+		}
+		html, err := q.Part("circle", "live", body)
+		return html, nil, err
+	})
+}
+
+func (q *request) circle() (body circleBody, err error) {
+	accounts, err := q.cfg.Circle.Accounts()
+	if err != nil {
+		return body, err
+	}
 	names := page.People(accounts)
-	body := circleBody{Keeper: q.IsKeeper()}
+	body = circleBody{Safety: q.safety(), Keeper: q.IsKeeper(), Count: len(accounts), Most: circle.MaxPeople}
 	body.Naming, body.Domain = q.cfg.Naming != nil, q.domain()
 	if body.Keeper {
-		body.Returns, body.Left = q.cfg.Returns.Returns(), q.formerBoxes()
+		body.Left = q.formerBoxes()
 	}
-	keeps := map[ident.AccountID]string{}
+	keeps := map[ident.AccountID][]string{}
 	r := q.cfg.Circle.Roster()
 	for _, h := range r.Houses() {
-		line := houseBoxes{Name: h.Name}
 		for _, id := range h.Boxes {
 			b, _ := r.Box(id)
-			line.Boxes = append(line.Boxes, boxLine{b.Name, names[b.Keeper], b.ID == q.cfg.Box, b.Keeper == q.Who.Account})
-			if keeps[b.Keeper] != "" {
-				keeps[b.Keeper] += ", "
+			line := boxLine{ID: id, House: h.Name, Name: b.Name, Keeper: names[b.Keeper], Here: id == q.cfg.Box, Yours: b.Keeper == q.Who.Account}
+			if body.Safety != nil {
+				q.reach(&line, body.Safety.Report)
 			}
-			keeps[b.Keeper] += b.Name
+			body.Boxes, keeps[b.Keeper] = append(body.Boxes, line), append(keeps[b.Keeper], b.Name)
 		}
-		body.Houses = append(body.Houses, line)
 	}
-	if body.Open, err = q.openInvitations(); err != nil {
-		return err
-	}
-	body.Count, body.Most = len(accounts), circle.MaxPeople
 	for _, a := range accounts {
-		body.People = append(body.People, person{Name: names[a.ID], Login: a.Name, Keeps: keeps[a.ID],
+		body.People = append(body.People, person{Name: names[a.ID], Login: a.Name, Keeps: strings.Join(keeps[a.ID], ", "),
 			InvitedBy: names[a.InvitedBy], You: a.ID == q.Who.Account})
 	}
 	alphabet.Sort(body.People, func(p person) string { return p.Name })
-	return q.Show("circle", page.Page{Title: q.Say("circle.title"), Tab: "circle", Body: body})
+	body.Open, err = q.openInvitations()
+	return body, err
 }
 
 // domain is the public name of the circle, empty when it has none.

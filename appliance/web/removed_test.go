@@ -105,7 +105,7 @@ func TestOnlyTheOwnerReadsWhatMadeRoom(t *testing.T) {
 	w.admit(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.decide(directory.Command{Diary: directory.Named{Fate: directory.RoomMade, Whose: w.idOf("ben"), Names: []string{"films/secret.txt"}, More: 3}.Entry()})
 	ben := w.loggedIn("ben")
-	for his, hers := range map[string]string{"/": "/", "/removed/ben": "/removed/ada"} {
+	for his, hers := range map[string]string{"/circle": "/circle", "/removed/ben": "/removed/ada"} {
 		body, _ := ben.get(his)
 		has(t, body, "went for good: “films/secret.txt” and 3 more.")
 		if body, _ = b.get(hers); strings.Contains(body, "secret.txt") {

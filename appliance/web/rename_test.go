@@ -36,7 +36,7 @@ func TestABoxIsRenamed(t *testing.T) {
 	has(t, body, "This is the box Mill Road at Mill Road now.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
 	body, _ = b.get("/circle")
 	has(t, body, "Mill Road")
-	if strings.Contains(body, "Mill Lane") {
+	if now, _, _ := strings.Cut(body, `id="diary"`); strings.Contains(now, "Mill Lane") {
 		t.Error("the circle’s page has the old name")
 	}
 }

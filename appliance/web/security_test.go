@@ -32,7 +32,7 @@ func TestARevokedAccountIsOut(t *testing.T) {
 	if err := w.RemoveAccount(t.Context(), "clara"); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/me", "/uploads/" + upload} {
+	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/live/home/things", "/live/circle", "/me/card", "/me", "/uploads/" + upload} {
 		if res := clara.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusSeeOther {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}

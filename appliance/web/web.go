@@ -31,6 +31,7 @@ import (
 	"redhen/appliance/web/files"
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/gift"
+	"redhen/appliance/web/lately"
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
@@ -293,6 +294,7 @@ type Server struct {
 	guesses *guesses
 
 	arrivals *arrivals
+	newFiles *lately.Reader[lately.Files]
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -309,6 +311,7 @@ func New(cfg Config) (*Server, error) {
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
 		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
 	}
+	s.newFiles = lately.NewFiles(cfg.Ran)
 	var err error
 	s.site, err = page.New(page.Config{
 		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: words.All(),
@@ -381,11 +384,13 @@ func (s *Server) routes() {
 
 	s.open("GET /{$}", (*request).front)
 	s.member("GET /live/home", (*request).liveHome)
+	s.member("GET /live/home/things", (*request).liveThings)
 	s.mount(s.files.Routes())
 	s.mount(s.gallery.Routes())
 	s.mount((&agenda.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
 
 	s.member("GET /circle", (*request).circlePage)
+	s.member("GET /live/circle", (*request).liveCircle)
 	s.member("GET /circle/help", (*request).helpPage)
 	s.member("POST /circle/help", (*request).help)
 	s.member("GET /circle/help/{id}", (*request).helpLinkPage)
@@ -403,6 +408,8 @@ func (s *Server) routes() {
 	s.member("GET /invite/person/{id}", (*request).invitationPage)
 
 	s.member("GET /me", (*request).mePage)
+	s.member("GET /me/card", (*request).cardPage)
+	s.member("POST /me/card", (*request).answerOffer)
 	s.member("POST /me/password", deciding((*request).changePassword))
 	s.mount(s.connect.Routes())
 	s.member("POST /me/another", (*request).another)

@@ -135,16 +135,16 @@ func TestEveryPageNeedsASession(t *testing.T) {
 	}
 }
 
-func TestHome(t *testing.T) {
+func TestCircle(t *testing.T) {
 	w := newWorld(t)
 	w.found()
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.admit(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.loggedIn("ada")
-	body, _ := b.get("/")
+	body, _ := b.get("/circle")
 	has(t, body, "All yours is in 3 houses.", "<svg class=\"houses\"", "Olive at Oak Street joined the circle.", "The files of Ben Carter")
 	w.away[boxKey(3).BoxID()] = true
-	body, _ = b.get("/")
+	body, _ = b.get("/circle")
 	has(t, body, "All yours is in 3 houses.", "Hill Farm has been away since", "Cleo Dunn, or whoever is at Hill Farm", `class="house away"`, `class="fault note"`)
 }
 
@@ -325,7 +325,7 @@ func TestJoinByPhoto(t *testing.T) {
 	has(t, body, "Please choose a picture first.")
 }
 
-// TestPagesFitTheBudget: the first page and all it needs are at most 60 kB, at a fresh box
+// TestPagesFitTheBudget: the first page and all it needs are at most 45 kB on the line, at a fresh box
 // and at home. BenchmarkHome counts the time.
 func TestPagesFitTheBudget(t *testing.T) {
 	fresh, home := newWorld(t), newWorld(t)
@@ -334,7 +334,7 @@ func TestPagesFitTheBudget(t *testing.T) {
 	for _, b := range []*browser{fresh.browser(), home.loggedIn("ada")} {
 		body, _ := b.get("/")
 		n := len(body) + b.weigh(body, map[string]bool{})
-		if n > 60<<10 {
+		if n > 45<<10 {
 			t.Errorf("%d bytes", n)
 		}
 		if strings.Contains(body, "http://") || strings.Contains(body, "https://") || strings.Contains(body, "style=") {
@@ -351,7 +351,7 @@ func (b *browser) weigh(text string, seen map[string]bool) (n int) {
 		if !seen[a] && !strings.HasSuffix(a, ".png") && (imported || strings.Contains(text, a)) {
 			seen[a] = true
 			asset := b.body(b.do(httptest.NewRequest("GET", a, nil)))
-			n += len(asset) + b.weigh(asset, seen)
+			n += b.loads(a) + b.weigh(asset, seen)
 		}
 	}
 	return n

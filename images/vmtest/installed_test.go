@@ -46,7 +46,7 @@ func TestAnInstalledBoxIsInTheCircle(t *testing.T) {
 	u := updates{t: t, dir: t.TempDir(), keeper: "clara"}
 	for i, r := range []struct{ name, program, diary string }{{"good", "", "was updated to release good"}, {"bad", "crash", "tried release bad"}} {
 		u.installed(two, u.make(r.name, uint64(i+1), r.program, patience))
-		until(t, one, "the diary says: "+r.diary, func() bool { return strings.Contains(words(anna.opens("/")), r.diary) })
+		until(t, one, "the diary says: "+r.diary, func() bool { return strings.Contains(words(anna.opens("/circle")), r.diary) })
 		u.runs(two, "good")
 	}
 

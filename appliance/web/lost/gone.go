@@ -127,7 +127,7 @@ func (p *Pages) gone(q *page.Request) error {
 	case stolen:
 		n.Text = q.Say("gone.done.stolen", "box", body.Box)
 	}
-	q.Tell("/", n)
+	q.Tell("/circle", n)
 	return nil
 }
 

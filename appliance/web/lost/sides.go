@@ -59,6 +59,6 @@ func (p *Pages) pick(q *page.Request) error {
 	if err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
-	q.Tell("/", page.Note{Text: q.Say("sides.done", "house", f.Get("house")), Lines: []string{q.Say("sides.next")}})
+	q.Tell("/circle", page.Note{Text: q.Say("sides.done", "house", f.Get("house")), Lines: []string{q.Say("sides.next")}})
 	return nil
 }

@@ -100,7 +100,7 @@ func (p *Pages) takeover(q *page.Request) error {
 		r, err := p.Status.Report(ctx)
 		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Apart })
 	})
-	q.Tell("/", page.Note{
+	q.Tell("/circle", page.Note{
 		Text: q.Say("takeover.done", "houses", strings.Join(houses, ", ")), Lines: []string{q.Say("takeover.next")},
 		Link: "/circle#left", LinkText: q.Say("takeover.stolen"),
 	})

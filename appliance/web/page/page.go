@@ -60,10 +60,11 @@ type Site struct {
 	Shelf *Shelf
 
 	sets   map[*words.Words]pageSet
-	assets map[string][]byte // by name
-	hash   string            // of all assets
-	typed  *Shelf            // passwords that were typed; see typed
-	live   streams           // of pieces that are kept up to date
+	assets map[string][]byte        // by name
+	packed map[string]func() []byte // the same with gzip, but for pictures
+	hash   string                   // of all assets
+	typed  *Shelf                   // passwords that were typed; see typed
+	live   streams                  // of pieces that are kept up to date
 
 	errands chan func(context.Context)
 }
@@ -132,6 +133,7 @@ func New(cfg Config, folders ...fs.FS) (*Site, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pages: %w", err)
 	}
+	s.packed = map[string]func() []byte{}
 	sum := sha256.New() // one for all: scripts name each other
 	for _, f := range files {
 		data, err := embedded.ReadFile("static/" + f.Name())
@@ -140,6 +142,7 @@ func New(cfg Config, folders ...fs.FS) (*Site, error) {
 		}
 		if !strings.HasSuffix(f.Name(), ".png") {
 			data = comments.ReplaceAll(data, nil)
+			s.packed[f.Name()] = sync.OnceValue(func() []byte { return pack(data) })
 		}
 		sum.Write(data) // it never fails
 		s.assets[f.Name()] = data
@@ -326,5 +329,10 @@ func (s *Site) Static(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", map[string]string{
 		".css": "text/css; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".png": "image/png",
 	}[path.Ext(name)])
+	w.Header().Set("Vary", "Accept-Encoding")
+	if packed := s.packed[name]; packed != nil && takesGzip(r) {
+		w.Header().Set("Content-Encoding", "gzip")
+		data = packed()
+	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }

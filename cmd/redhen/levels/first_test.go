@@ -63,14 +63,14 @@ func TestTheFirstReleaseStaysOutside(t *testing.T) {
 	for _, text := range []string{"House 1 wanted to join, but its redhen is too old", "The gift for House 2 is plugged in, but"} {
 		c.prints(c.boxes[0], text, "status")
 		c.prints(c.boxes[0], text, "invite", "--pending")
-		c.has(c.page(0, "/", nil), text)
+		c.has(c.page(0, "/circle", nil), text)
 		c.has(c.page(0, "/invite/box", nil), text)
 	}
 	c.runs(joiner, now)
 	must(t, c.join(joiner, invite.Text))
 	c.runs(gift, now)
 	c.safe(3)
-	if said := c.page(0, "/", nil); strings.Contains(said, "too old") {
+	if said := c.page(0, "/circle", nil); strings.Contains(said, "too old") {
 		t.Errorf("they are still spoken of:\n%s", said)
 	}
 }

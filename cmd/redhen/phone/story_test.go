@@ -96,7 +96,7 @@ func story(t *testing.T, plain bool) {
 	clara.accepts(invitation)
 	pictures := drawPictures(t, 23)
 	clara.uploads(oak, pictures[:20])
-	anna.open(mill.URL() + "/") // her account is seconds old, and a box tells only of copies that it has seen
+	anna.open(mill.URL() + "/circle") // her account is seconds old, and a box tells only of copies that it has seen
 	anna.sees("The files of Clara: complete in 2 houses")
 	ben.t.Log("Ben's house burns")
 	oak.burn(t)
@@ -152,8 +152,10 @@ func (p *phone) pairs(friend *phone, at *house) {
 	friend.tap("Go in")
 	friend.sees("Is everything safe?")
 	p.open(value[string](p, "location.origin") + "/")
-	p.sees("All yours is in 2 houses.", "Oak Street")
+	p.sees("All yours is in 2 houses.")
 	p.look("home")
+	p.tap("All yours is in 2 houses.")
+	p.sees("Oak Street", "Diary")
 }
 
 // showsInvite has the screen show the code for a friend's box.
@@ -249,7 +251,6 @@ func (p *phone) logsInAt(base, name, password string) {
 func (p *phone) goesOn(at *house, pictures []string) {
 	p.t.Helper()
 	p.logsIn(at, "clara", claras)
-	p.sees("Oak Street")
 	p.open(at.URL() + "/files")
 	p.sees("p01.jpg", "p20.jpg")
 	for _, path := range pictures[:20] {
@@ -264,9 +265,9 @@ func (p *phone) goesOn(at *house, pictures []string) {
 	}
 	p.sends(pictures[20:])
 	p.sees("3 files are here", "Kept in one house, and on its way to the others.")
-	p.open(at.URL() + "/")
+	p.open(at.URL() + "/circle")
 	p.sees("All yours is in 2 houses.", "It does not answer where it was last.") // a house that is off for a moment alarms nobody
-	p.look("home-fire")
+	p.look("circle-fire")
 }
 
 // takesOver has the circle go on without the house that burnt.

@@ -70,7 +70,7 @@ func TestTheYear(t *testing.T) {
 	ben.sees("by Ben alone.txt")
 
 	ben.leaves(oak)
-	anna.until(mill.URL()+"/", "Everything is in one house only")
+	anna.until(mill.URL()+"/circle", "Everything is in one house only")
 }
 
 // renamesWith gives the same file two names, at two boxes and in the same moment. One name
@@ -167,7 +167,7 @@ func (p *phone) drills(at *house) {
 	p.look("drill-running")
 	p.until(at.URL()+"/circle/drill", "It is back by itself.")
 	p.look("drill-done")
-	p.open(at.URL() + "/")
+	p.open(at.URL() + "/circle")
 	p.sees("Last fire drill: Oak Street")
 }
 
@@ -198,6 +198,7 @@ func (p *phone) picks(at *house, side string) {
 	p.logsIn(at, "anna", annas)
 	p.until(at.URL()+"/", "Two houses each went on alone")
 	p.look("home-two-sides")
+	p.open(at.URL() + "/circle#faults")
 	p.tap("Pick a side")
 	p.sees("Which side goes on for both?")
 	p.look("sides")

@@ -89,9 +89,11 @@ for (const part of document.querySelectorAll("[data-live]")) {
       if (answer.type === "opaqueredirect" && !document.activeElement?.matches("input, textarea")) return location.reload(); // it is another page by now, or they are logged out
       if (answer.status === 200) {
         const html = await answer.text();
-        const used = part.querySelector("details[open]") || part.contains(document.activeElement);
+        const { mend } = "mend" in part.dataset ? await import("./mend.mjs") : {};
+        const used = !mend && (part.querySelector("details[open]") || part.contains(document.activeElement));
         tag = used ? "" : answer.headers.get("ETag");
-        if (!used) part.innerHTML = html;
+        if (mend) mend(part, html);
+        else if (!used) part.innerHTML = html;
         if (said() !== last) say(last = said());
       }
       since = 0;
