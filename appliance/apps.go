@@ -84,9 +84,13 @@ func (m marks) Barrier(ctx context.Context) error {
 	return m.space.Barrier(ctx)
 }
 
-// Shown returns the mark as text.
+// Shown returns the mark as text. One that not even this box can vouch for is none: an old box that
+// answers for it does not tell what it shows. Then the barrier has to do.
 func (m marks) Shown(ctx context.Context) (string, bool, error) {
 	mark, err := m.space.Shown(ctx)
+	if err == nil && mark.Open() && errors.Is(m.space.Has(ctx, mark), raftnode.ErrMarkLost) {
+		err = seen.ErrLost
+	}
 	return mark.String(), mark.Open(), err
 }
 

@@ -11,10 +11,14 @@ import (
 func (c *circle) appsFollow(app, old door) {
 	c.t.Helper()
 	name := fmt.Sprintf("apps at %s", app.at[strings.LastIndexByte(app.at, ':')+1:])
+	var a answer
 	list := func(path string) (tag, whole string) {
-		var a answer
+		var cookies []string
+		for _, set := range a.header.Values("Set-Cookie") {
+			cookies = append(cookies, strings.Split(set, ";")[0])
+		}
 		c.soon(func() error {
-			if a = app.send("PROPFIND", app.at+"/remote.php/webdav/"+path, "", "Depth", "1", "User-Agent", "mirall/3.7.3"); a.code != http.StatusMultiStatus {
+			if a = app.send("PROPFIND", app.at+"/remote.php/webdav/"+path, "", "Depth", "1", "User-Agent", "mirall/3.7.3", "Cookie", strings.Join(cookies, "; ")); a.code != http.StatusMultiStatus {
 				return fmt.Errorf("a list for an app: %d %s", a.code, a.body)
 			}
 			return nil
