@@ -59,6 +59,7 @@ require (
 	golang.org/x/text v0.43.0 // normal forms and case folding of names
 	google.golang.org/protobuf v1.36.12 // raft's own messages
 	rsc.io/qr v0.2.0 // draws QR codes
+	www.velocidex.com/golang/go-ntfs v0.2.1 // reads the disks of Windows, for which the kernels of the images have no driver
 )
 
 require (
@@ -70,6 +71,9 @@ require (
 require (
 	filippo.io/bigmod v0.1.1-0.20260103110540-f8a47775ebe5 // indirect
 	filippo.io/keygen v1.0.0 // indirect
+	github.com/Velocidex/json v0.0.0-20220224052537-92f3c0326e5a // indirect
+	github.com/Velocidex/ordereddict v0.0.0-20230909174157-2aa49cc5d11d // indirect
+	github.com/Velocidex/yaml/v2 v2.2.8 // indirect
 	github.com/anchore/go-lzo v0.1.0 // indirect
 	github.com/antihax/optional v1.0.0 // indirect
 	github.com/beevik/ntp v0.3.0 // indirect
@@ -78,6 +82,7 @@ require (
 	github.com/bitfield/gotestdox v0.2.2 // indirect
 	github.com/caddyserver/zerossl v0.1.6 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
+	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect
 	github.com/davidlazar/go-crypto v0.0.0-20200604182044-b73af7476f6c // indirect
 	github.com/decred/dcrd/dcrec/secp256k1/v4 v4.4.1 // indirect
 	github.com/dnephin/pflag v1.0.7 // indirect
