@@ -142,6 +142,9 @@ fire: build ## the scripted fire, with real processes; N=20 repeats it
 levels: ## the first release, this one and the next in one circle: every way to a new level, under load
 	$(GO) test -count=1 -timeout 15m -v ./cmd/redhen/levels/ | grep -vE '^=== '
 
+bring: ## 2,000 HEIC are brought into a box, which must stay below 512 MB; prints its memory
+	$(GO) test -count=1 -timeout 30m -v -run '^TestTheMemoryOfAnImport$$' ./cmd/redhen/clients/ -heic 2000 | grep -vE '^=== '
+
 million: ## a state of the first release with 1,000,000 files opens and switches; prints how long that takes
 	$(GO) test -count=1 -timeout 20m -v -run '^TestALargeStateSwitches$$' ./cmd/redhen/levels/ -files 1000000 | grep -vE '^=== '
 
@@ -175,7 +178,7 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most

@@ -23,6 +23,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/api"
 	"redhen/appliance/boxkey"
+	"redhen/appliance/bring/porter"
 	"redhen/appliance/circle"
 	"redhen/appliance/cloud"
 	"redhen/appliance/drill"
@@ -130,6 +131,7 @@ type Appliance struct {
 	home     *home.Home
 	reminder *reminder.Reminder
 	watch    *status.Watch
+	porter   *porter.Porter // nil without http
 	drills   *drill.Drills
 	start    *firstboot.Start // what the card asks for
 	air      *air             // nil when somebody else looks after the radio

@@ -68,6 +68,8 @@ func (a *Appliance) openDoors() (err error) {
 	}
 	if a.keyless {
 		cfg.OnlyShows = a.Stuck
+	} else {
+		cfg.Bring = a.openBring()
 	}
 	if a.disks != nil {
 		cfg.Found = a.disks
@@ -145,6 +147,9 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
 		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
 		group.Go(func() error { return a.pages.Run(ctx) })
+	}
+	if a.porter != nil {
+		group.Go(func() error { return a.porter.Run(ctx) })
 	}
 	return group.Wait()
 }
@@ -296,7 +301,7 @@ func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
 		SetStrangers: a.SetStrangers, Naming: a,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
-		Bakery: a.bakery(), Image: a.image,
+		Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
 	}
 	if a.updater != nil {
 		cfg.Updates = a.updater

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"time"
 
 	"redhen/appliance/status"
 )
@@ -32,8 +33,9 @@ func NewClient(dir string) *Client {
 		dir = abs
 	}
 	return &Client{dir: dir, http: &http.Client{Transport: &http.Transport{
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, dir) },
-		DisableKeepAlives: true,
+		DialContext:           func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, dir) },
+		DisableKeepAlives:     true,
+		ExpectContinueTimeout: time.Minute,
 	}}}
 }
 
@@ -51,9 +53,14 @@ func (c *Client) do(ctx context.Context, method, path string, in any) (*http.Res
 	if err != nil {
 		return nil, fmt.Errorf("ask the box: %w", err)
 	}
+	return c.send(req)
+}
+
+// send is do for a request that is made already.
+func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, c.noAnswer(ctx, err)
+		return nil, c.noAnswer(req.Context(), err)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp, nil

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
+	"redhen/appliance/tongue"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -39,7 +40,7 @@ type Spaces interface {
 	OwnersView(name string) (*space.FS, error)
 }
 
-// Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks and Image.
+// Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks, Image and Tongues.
 type Config struct {
 	Box     func() Box
 	Circle  *circle.Circle
@@ -56,6 +57,7 @@ type Config struct {
 	// SetStrangers switches the help of strangers on or off.
 	SetStrangers func(on bool) error
 	Naming       Naming
+	Tongues      *tongue.Tongues // nil: nobody chose a language
 	Logger       *slog.Logger
 }
 
@@ -127,6 +129,7 @@ func New(cfg Config) http.Handler {
 	handle("GET /v1/spaces", s.spaces)
 	handle("GET /v1/spaces/{space}/tree", s.list)
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.file)
+	s.bringRoutes(mux)
 	mux.Handle("GET /metrics", status.Metrics(cfg.Status))
 	handle("/", func(*http.Request) (any, error) {
 		return nil, &Error{CodeBadRequest, "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}

@@ -26,6 +26,7 @@ import (
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
 	"redhen/appliance/web/agenda"
+	"redhen/appliance/web/bring"
 	"redhen/appliance/web/care"
 	"redhen/appliance/web/connect"
 	"redhen/appliance/web/files"
@@ -232,6 +233,8 @@ type Config struct {
 	Organizer *organizer.Organizer
 	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
 	Photos *photos.Library
+	// Bring is for bringing photos in; without a Porter there are no pages for that.
+	Bring bring.Config
 	// Near are the other boxes of the circle on the network of this house.
 	Near func() []ident.BoxID
 	// Fresh are the addresses of boxes on the network of this house that belong to nobody
@@ -325,7 +328,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, naming.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -422,6 +425,9 @@ func (s *Server) routes() {
 	s.member("POST /box/names", deciding((*request).rename))
 	s.mount((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
+	if s.cfg.Bring.Porter != nil {
+		s.mount((&bring.Pages{Config: s.cfg.Bring, Spaces: s.cfg.Spaces, People: s.cfg.Circle, Status: s.cfg.Status}).Routes())
+	}
 	if s.cfg.Naming != nil {
 		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
 	}

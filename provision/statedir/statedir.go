@@ -16,6 +16,7 @@ const (
 	Logouts   = "logouts"
 	Logins    = "logins"
 	Pick      = "pick"
+	Imports   = "imports"
 	Drill     = "drill"
 	Relays    = "relays"
 	Strangers = "strangers"

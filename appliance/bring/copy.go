@@ -1,0 +1,105 @@
+package bring
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/bring/pile"
+	"redhen/appliance/space"
+)
+
+// copiers is how many files are under way at once: each waits for the other houses, and
+// holds manifest.InFlight chunks.
+const copiers = 4
+
+// Copy brings in what waits, the newest first. What cannot be read is named, and passed over.
+// After an error, such as space.ErrFull or ErrGone, it may be called again. cfg is as for Look,
+// but its Source may have been opened anew.
+func (p *Plan) Copy(ctx context.Context, cfg Config) error {
+	cfg.validate()
+	c := &copying{Config: cfg, Plan: p}
+	p.Lacks, p.wanted = 0, 0
+	group, going := errgroup.WithContext(ctx)
+	group.SetLimit(copiers)
+	for _, it := range p.items {
+		if it.state != waits {
+			continue
+		}
+		group.Go(func() error {
+			if going.Err() != nil {
+				return nil
+			}
+			return c.one(ctx, it) // what is under way ends, whatever becomes of the others
+		})
+	}
+	err := group.Wait()
+	if errors.Is(err, space.ErrFull) {
+		err = cmp.Or(p.measure(ctx, cfg), err)
+		p.Lacks = max(p.Lacks, 1)
+		cfg.Tell(p.Tally)
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+// Wanted is how many bytes of room Copy needs to get any further, after space.ErrFull.
+func (p *Plan) Wanted() int64 { return p.wanted }
+
+type copying struct {
+	Config
+	mu sync.Mutex // guards the Plan
+	*Plan
+}
+
+func (c *copying) one(ctx context.Context, it *item) error {
+	var stored error
+	unread := c.reading(it, func(r *pile.Reader) error {
+		stored = c.Store.Put(ctx, c.arrival(it), r.Whole())
+		return r.Err()
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case unread != nil:
+		if err := cmp.Or(ctx.Err(), c.miss(c.Config, it.Path, unread)); err != nil {
+			return err
+		}
+		it.state = dropped
+	case stored != nil:
+		c.wanted = max(c.wanted, it.Size)
+		return stored
+	default:
+		it.state, c.Came, c.CameBytes = came, c.Came+1, c.CameBytes+it.Size
+	}
+	c.Waits, c.WaitBytes = c.Waits-1, c.WaitBytes-it.Size
+	c.Tell(c.Tally)
+	return nil
+}
+
+// Bounds of what is kept with a photo.
+const maxAlbums, maxTitle, maxFolder = 40, 200, 1000
+
+func (c *copying) arrival(it *item) Arrival {
+	a := Arrival{Path: it.at, Size: it.Size, ModTime: it.ModTime, From: c.Tally.ID, Favourite: it.note.Favourite, Shared: c.shares(it)}
+	for _, title := range it.note.Albums[:min(len(it.note.Albums), maxAlbums)] {
+		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxTitle)], ""))
+	}
+	if it.said {
+		a.Taken = it.when
+	}
+	if w := it.when; !w.IsZero() && (it.Zip() != "" || !it.note.Taken.IsZero()) { // in an export the time is that of the packing
+		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
+	}
+	if !space.CanKeep(a.ModTime) {
+		a.ModTime = time.Time{}
+	}
+	if folder := it.Folder(); it.note.Taken.IsZero() && folder != "." {
+		a.Folder = strings.ToValidUTF8(folder[max(0, len(folder)-maxFolder):], "")
+	}
+	return a
+}

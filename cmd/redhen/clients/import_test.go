@@ -1,0 +1,175 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/bring"
+	"redhen/appliance/bring/bringtest"
+	"redhen/provision/statedir"
+)
+
+var manyHEIC = flag.Int("heic", 0, "so many HEIC are brought into a box, which must stay below 512 MB: make bring")
+
+// imports runs redhen import for the person, and returns what it says and its exit code.
+func (c *circle) imports(input string, args ...string) (string, int) {
+	said, err := do(c.t, c.dir, input, os.Getenv(program), append([]string{"--state", c.boxes[0].Dir, "import", "--for", person}, args...)...)
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
+		return said, ended.ExitCode()
+	}
+	if err != nil {
+		c.t.Error(err)
+	}
+	return said, 0
+}
+
+func (c *circle) importSays(want string, wantCode int, input string, args ...string) string {
+	c.t.Helper()
+	said, code := c.imports(input, args...)
+	if code != wantCode || !strings.Contains(said, want) {
+		c.t.Fatalf("import %q ends with %d, want %d and %q:\n%s", args, code, wantCode, want, said)
+	}
+	return said
+}
+
+func (c *circle) photosHeld(ctx context.Context) (n int, err error) {
+	err = c.boxes[0].Photos(person).Held(ctx, func(bring.Held) { n++ })
+	return n, err
+}
+
+func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
+	long(t)
+	t.Parallel()
+	const photos = 500
+	dir := filepath.Join(t.TempDir(), "takeout")
+	zips, shots := bringtest.Takeout(photos, 20_000)
+	for name, zip := range zips {
+		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, name), zip, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	calm, pulled := newCircle(t, 1), newCircle(t, 1)
+	calm.importSays("500 photos, 2009 to 2015", 1, "no\n", dir)
+	if n, err := calm.photosHeld(calm.ctx); n > 0 || err != nil {
+		t.Fatalf("without a yes %d came: %v", n, err)
+	}
+	calm.importSays("500 came in.", 0, "yes\n", dir)
+
+	ended := make(chan int, 1)
+	go func() {
+		_, code := pulled.imports("", "--yes", dir)
+		ended <- code
+	}()
+	for n := 0; n < photos/5 && len(ended) == 0; {
+		n, _ = pulled.photosHeld(pulled.ctx)
+	}
+	pulled.boxes[0].Kill()
+	if code := <-ended; code != 1 {
+		t.Fatalf("the plug was pulled, and the command ends with %d", code)
+	}
+	pulled.start(0)
+	pulled.awaitSafe(0)
+	said := pulled.importSays("are here already.", 0, "", "--yes", dir)
+	t.Log(said)
+
+	want, got := calm.tree(0, "Photos"), pulled.tree(0, "Photos")
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("-without +with a pulled plug:\n%s", diff)
+	}
+	where := map[sum]string{}
+	for at, s := range got {
+		where[s] = at
+	}
+	for _, s := range shots {
+		if at := where[sumOf(string(s.Bytes))]; !strings.HasPrefix(at, s.Taken.Format("Photos/2006/01/")) {
+			t.Errorf("the photo of %v is at %q", s.Taken, at)
+		}
+	}
+
+	pulled.importSays("500 were removed.", 0, "", "--undo", regexp.MustCompile(`--undo (\w+)`).FindStringSubmatch(said)[1])
+	if left := pulled.tree(0, "Photos"); len(left) > 0 {
+		t.Errorf("after the undoing there is %v", left)
+	}
+	flipped := bringtest.Zip(map[string][]byte{"bad.jpg": bringtest.Photo(1, 3<<20, time.Time{}), "good.jpg": bringtest.Photo(2, 100, time.Time{})})
+	flipped[2<<20]++
+	if err := os.WriteFile(dir+".zip", flipped, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	pulled.importSays("takeout.zip/bad.jpg: The zip is damaged", 1, "", "--yes", dir+".zip")
+	if n, err := pulled.photosHeld(pulled.ctx); n != 1 {
+		t.Errorf("of a good and a damaged photo %d came: %v", n, err)
+	}
+}
+
+// TestTheMemoryOfAnImport adds up what the box and its children have in memory, and fails above 512 MB.
+func TestTheMemoryOfAnImport(t *testing.T) {
+	if *manyHEIC == 0 {
+		t.Skip("make bring runs it")
+	}
+	dir := t.TempDir()
+	bringtest.HEIC(t, dir, *manyHEIC, min(40, *manyHEIC), 4032, 3024)
+	c := newCircle(t, 1)
+	idle, begun, ended := residentWithChildren(c.boxes[0].PID()), time.Now(), make(chan string, 1)
+	go func() {
+		said, _ := c.imports("", "--yes", dir)
+		ended <- said
+	}()
+	peak, tick := idle, time.NewTicker(20*time.Millisecond)
+	defer tick.Stop()
+	for ; len(ended) == 0; <-tick.C {
+		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
+	}
+	said := <-ended
+	first, _, _ := strings.Cut(said, "\n")
+	t.Logf("%s In %.0f s; resident: %d MB before, at most %d MB", first, time.Since(begun).Seconds(), idle/1e6, peak/1e6)
+	var prints int64
+	for grew := time.Now(); time.Since(grew) < 15*time.Second; <-tick.C {
+		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
+		if now := bytesIn(filepath.Join(c.boxes[0].Dir, statedir.Prints)); now != prints {
+			prints, grew = now, time.Now()
+		}
+	}
+	t.Logf("until no more prints came (%d kB), after %.0f s: at most %d MB", prints/1e3, time.Since(begun).Seconds(), peak/1e6)
+	if n, err := c.photosHeld(c.ctx); n != *manyHEIC || peak > 512e6 {
+		t.Errorf("%d came (%v), in %d MB:\n%s", n, err, peak/1e6, said)
+	}
+}
+
+func bytesIn(dir string) (bytes int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+// residentWithChildren is in bytes; a process that has just ended has none.
+func residentWithChildren(pid int) (bytes int64) {
+	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	var size, pages int64
+	fmt.Sscan(string(statm), &size, &pages)
+	bytes = pages * int64(os.Getpagesize())
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, list := range lists {
+		children, _ := os.ReadFile(list)
+		for child := range strings.FieldsSeq(string(children)) {
+			n, _ := strconv.Atoi(child)
+			bytes += residentWithChildren(n)
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,76 @@
+package vmtest
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"redhen/images/layout"
+)
+
+// TestAStickWithPhotosIsBroughtIn plugs a stick with 20 HEIC of 12 megapixels into a box with
+// half a gigabyte. Its keeper brings them in by the pages, and sees each. The stick stays as it was.
+func TestAStickWithPhotosIsBroughtIn(t *testing.T) {
+	need(t, layout.AMD64, "all")
+	t.Parallel()
+	const photos = 20
+	stick := stickWithHEIC(t, photos)
+	before, _ := os.ReadFile(stick)
+	_, m := claimed(t, Config{Direct: true, Memory: 512, Extra: append(usb("", ""), "-device", "virtio-balloon-pci,id=balloon")})
+	anna := at(t, m, "anna", password)
+	anna.sends("/login", url.Values{"login": {"anna"}, "password": {password}})
+	order(t, m, "drive_add 0 "+drive("stick", stick), "device_add usb-storage,drive=stick,removable=on")
+	shows := func(pattern string) (found []string) {
+		until(t, m, "the page has "+pattern, func() bool {
+			found = regexp.MustCompile(pattern).FindStringSubmatch(anna.opens("/photos/bring"))
+			return found != nil
+		})
+		return found
+	}
+	anna.sends("/photos/bring/look", url.Values{"disk": shows(`(?s)HOLIDAY.*name="disk" value="([^"]+)"`)[1:]})
+	anna.sends("/photos/bring/yes", url.Values{"id": shows(`(?s)20 photos of 2014.*name="id" value="([^"]+)"`)[1:]})
+	shows(`(?s)20 came in.*You may unplug the disk`)
+	for i := range photos {
+		until(t, m, "a photo has its print", func() bool {
+			small, _ := anna.ask("GET", "/print/anna/Photos/2014/07/"+url.PathEscape(heicName(i)), nil)
+			return strings.HasPrefix(small, "\xff\xd8")
+		})
+	}
+	t.Logf("after %d photos: %s", photos, memory(t, m))
+	if after, _ := os.ReadFile(stick); string(after) != string(before) {
+		t.Error("the stick was written to")
+	}
+}
+
+func heicName(i int) string { return fmt.Sprintf("Grüße 20140713_1200%02d.HEIC", i) }
+
+// stickWithHEIC returns the image of a stick with one picture under many names, and a last box that differs.
+func stickWithHEIC(t *testing.T, n int) string {
+	t.Helper()
+	for _, program := range []string{"ffmpeg", "heif-enc"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip(err)
+		}
+	}
+	dir := t.TempDir()
+	stick, drawn, heic := filepath.Join(dir, "stick"), filepath.Join(dir, "drawn.jpg"), filepath.Join(dir, "drawn.heic")
+	must(t, exec.Command("ffmpeg", "-f", "lavfi", "-i", "testsrc2=size=4032x3024,noise=alls=8", "-frames:v", "1", "-q:v", "2", drawn))
+	must(t, exec.Command("heif-enc", "-q", "40", "-t", "320", "-p", "preset=ultrafast", "-o", heic, drawn))
+	must(t, exec.Command("mkfs.vfat", "-C", "-F", "32", "-n", "HOLIDAY", stick, "131072"))
+	b, err := os.ReadFile(heic)
+	for i := 0; i < n && err == nil; i++ {
+		err = os.WriteFile(heic, fmt.Appendf(b, "\x00\x00\x00\x0cfree%04d", i), 0o600)
+		put := exec.Command("mcopy", "-i", stick, heic, "::"+heicName(i))
+		put.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
+		must(t, put)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stick
+}
