@@ -457,6 +457,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })
+	group.Go(func() error { return ended("photos", a.shared.photos.Run(ctx)) })
 	group.Go(func() error { return ended("hang", a.tellHung(ctx)) })
 	group.Go(func() error { return ended("names", a.answerNames(ctx)) })
 	group.Go(func() error { return ended("update", a.followUpdates(ctx)) })

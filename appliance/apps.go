@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/cloud"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/organizer"
+	"redhen/appliance/photos"
 	"redhen/appliance/preview"
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
@@ -22,10 +23,12 @@ type shared struct {
 	uploads   *upload.Uploads
 	previews  *preview.Maker
 	organizer *organizer.Organizer
+	photos    *photos.Library
 }
 
-func newShared() shared {
-	return shared{upload.New(nil), preview.New(preview.Config{}), organizer.New()}
+func (a *Appliance) openShared() {
+	a.shared = shared{uploads: upload.New(nil), previews: preview.New(preview.Config{}), organizer: organizer.New()}
+	a.shared.photos = a.newPhotos()
 }
 
 // appsDoor is for the apps that people have already.

@@ -55,10 +55,10 @@ func (a *Appliance) openDoors() (err error) {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
 	a.tongues = tongue.New(a.spaces(), time.Now)
+	a.openShared()
 	if a.cfg.HTTP == "" {
 		return nil
 	}
-	a.shared = newShared()
 	cfg := web.Config{
 		Organizer: a.shared.organizer,
 		Box:       a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,

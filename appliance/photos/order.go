@@ -29,7 +29,7 @@ const (
 	fewFiles = 64                     // so many new photos are read before they are shown
 	aMoment  = 300 * time.Millisecond // for that long at most
 	askAgain = 10 * time.Second       // for facts that nobody had
-	askFor   = 5 * time.Second        // a page waits so long for the facts of other houses
+	askFor   = 5 * time.Second        // a page waits so long for facts that nothing else would bring
 )
 
 // Order returns the photos of a space as they are now. It lists only the folders that have
@@ -75,9 +75,9 @@ func (l *Library) build(c *collection) {
 
 // learnNow gets facts while somebody waits.
 func (l *Library) learnNow(ctx context.Context, c *collection, fs *space.FS) {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
 	if !c.held {
-		ctx, cancel := context.WithTimeout(ctx, askFor)
-		defer cancel()
 		l.fetch(ctx, c, slices.Collect(c.order.Unknown()), share.Facts)
 		return
 	}
@@ -85,7 +85,6 @@ func (l *Library) learnNow(ctx context.Context, c *collection, fs *space.FS) {
 		if c.order.Unread() > fewFiles {
 			return
 		}
-		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, aMoment)
 		defer cancel()
 	}

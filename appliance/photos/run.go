@@ -93,21 +93,33 @@ const (
 	settle    = 2 * time.Second  // after a change: more may come
 	lookAgain = 30 * time.Second // in long work, for newer photos
 	patient   = 10               // it pauses so many times as long as it took to find what to do
+
+	firstAgain = time.Minute // after an error; it doubles
+	lastAgain  = 6 * time.Hour
 )
 
-// tend keeps the prints of one space up with it, until ctx ends.
+// tend keeps the prints of one space up with it, until ctx ends. News wake it, too: a copy
+// that is yet to be made here tells of no change.
 func (l *Library) tend(ctx context.Context, fs *space.FS) {
 	var last round
-	for wait := settle; pause(ctx, wait); {
+	for wait, again := settle, firstAgain; pause(ctx, wait); {
+		news := l.cfg.Circle.News()
 		r, err := l.round(ctx, fs, last)
-		wait = max(settle, patient*r.planned)
-		if last = r; errors.Is(err, errNewer) {
+		last, wait = r, max(settle, patient*r.planned)
+		var later <-chan time.Time
+		switch {
+		case errors.Is(err, errNewer) || ctx.Err() != nil:
 			continue
-		} else if err != nil && ctx.Err() == nil {
+		case err != nil:
 			l.cfg.Logger.Debug("prints wait", "shard", fs.Identity().Shard, "err", err)
+			later, again = time.After(again), min(2*again, lastAgain)
+		default:
+			again = firstAgain
 		}
 		select {
 		case <-r.changed:
+		case <-news:
+		case <-later:
 		case <-ctx.Done():
 		}
 	}

@@ -7,13 +7,6 @@ import (
 	"strings"
 )
 
-// Prints is the folder of the small pictures of photos. A shard has a file with each ending there.
-const (
-	Prints    = "prints"
-	DotFacts  = ".facts"
-	DotPrints = ".prints"
-)
-
 // Kind is a kind of file.
 type Kind struct {
 	Name    string // as the table in raftnode/DESIGN.md calls it
@@ -94,6 +87,9 @@ func Kinds() []Kind {
 		{Name: "condemned", Pattern: Chunks + "/" + Condemned, What: "since when nothing names a chunk"},
 		{Name: "running", Pattern: Running, What: "for how long the box has run in all", Note: Lasting},
 		{Name: "scrub", Pattern: Scrub, What: "how far the scrub is, and what it found", Note: Lasting},
+
+		{Name: "facts", Pattern: Prints + "/*" + DotFacts, What: "when each photo of a space was taken, and where its print is"},
+		{Name: "prints", Pattern: Prints + "/*" + DotPrints, What: "a small picture of each photo of a space"},
 
 		{Name: "members", Pattern: Members, What: "who the members were, for when the directory cannot be read", Note: Lasting},
 		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached", Note: Lasting},

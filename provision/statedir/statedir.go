@@ -38,6 +38,7 @@ const (
 	Shards   = "shards"
 	Journals = "journal"
 	Chunks   = "chunks"
+	Prints   = "prints"
 	Updates  = "update"
 	Former   = "former-" // a day follows
 )
@@ -89,6 +90,10 @@ const (
 	DotJournal = ".journal"
 	DotOther   = ".other"
 	DotThird   = ".third"
+
+	// a shard, in Prints
+	DotFacts  = ".facts"
+	DotPrints = ".prints"
 
 	// the name of a state
 	DotSecond   = ".second"
