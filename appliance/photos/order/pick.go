@@ -61,11 +61,9 @@ func (w *whole) named(words alphabet.Wanted) []bool {
 // A photo whose date is only that of its file is none of them.
 func (o *Order) ThisWeek(now time.Time, n int) []Photo {
 	var years [][]int
-	for _, m := range slices.CompactFunc(o.Months(), func(a, b Month) bool { return a.Year == b.Year }) {
-		for year := m.Year + 1; year >= m.Year-1; year-- { // a week may reach into the next year
-			if week := o.week(now, year); year < now.Year() && len(week) > 0 && (len(years) == 0 || week[0] > slices.Max(years[len(years)-1])) {
-				years = append(years, week)
-			}
+	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may reach into the next year
+		if week := o.week(now, year); len(week) > 0 {
+			years = append(years, week)
 		}
 	}
 	var chosen []int
