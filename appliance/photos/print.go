@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"redhen/appliance/kind"
 	"redhen/appliance/photos/order"
 	"redhen/appliance/photos/prints"
 	"redhen/appliance/photos/share"
@@ -19,7 +20,7 @@ import (
 
 // Sizes of pictures, in pixels. None is larger than its photo.
 const (
-	// PrintHeight is that of a print, unless it would be wider than PrintWidth.
+	// PrintHeight is that of a print, unless it would be wider than PrintWidth. That of a HEIC has 256.
 	PrintHeight = 320
 	PrintWidth  = 1280
 	// ScreenSide is the longer side of the picture for a whole screen.
@@ -213,7 +214,7 @@ func (l *Library) decode(ctx context.Context, j job, file *space.File) (jpeg []b
 	if hopeless(e, j.Path, file.Info().Size) {
 		return nil, ErrNone
 	}
-	if jpeg, err = l.cfg.Previews.Of(ctx, file, preview.Size{Width: PrintWidth, Height: PrintHeight}); err == nil {
+	if jpeg, err = l.cfg.Previews.Of(ctx, file, sizeFor(j.Path)); err == nil {
 		jpeg, err = fit(jpeg)
 	}
 	switch {
@@ -232,6 +233,15 @@ func (l *Library) decode(ctx context.Context, j job, file *space.File) (jpeg []b
 	defer l.mu.Unlock()
 	l.made++
 	return jpeg, err
+}
+
+// sizeFor returns the size that is asked for a print. That of a HEIC is one for which the small
+// picture will do that phones put into it, 240 pixels high or more: the large one costs a Pi ten seconds.
+func sizeFor(path string) preview.Size {
+	if k, _ := kind.OfName(path); k.Media == "image/heic" || k.Media == "image/heif" {
+		return preview.Size{Width: PrintWidth, Height: 256}
+	}
+	return preview.Size{Width: PrintWidth, Height: PrintHeight}
 }
 
 // keepPrint keeps a print. Where the bytes did not tell the shape, it does.

@@ -137,12 +137,18 @@ func (l *Library) printAll(ctx context.Context, c *collection, fs *space.FS, all
 		}
 	}
 	err = inLots(wanted, printsAtOnce, func(files []order.File) error {
-		if !l.cfg.Room() {
-			return errFull
+		if l.cfg.Room() {
+			l.fetch(ctx, c, files, share.Prints)
 		}
-		l.fetch(ctx, c, files, share.Prints)
 		for _, f := range files {
-			if _, err := l.obtain(ctx, job{c, f, fs}, share.Make); err != nil && !errors.Is(err, ErrNone) {
+			if !l.cfg.Room() {
+				return errFull
+			}
+			j := job{c, f, fs}
+			jpeg, err := l.obtain(ctx, j, share.Make)
+			if e, _ := c.shelf().Get(f.Key); err == nil && e.State != prints.Printed { // it waited in memory for room
+				l.keepPrint(j, e, jpeg)
+			} else if err != nil && !errors.Is(err, ErrNone) {
 				left++
 			}
 			if err := r.goOn(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"image"
 	"image/color"
 	"image/jpeg"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -25,6 +26,8 @@ type Photo struct {
 	Turn int
 	// Tiny puts a picture of 160 by 120 pixels into it.
 	Tiny bool
+	// Grain makes it as hard to compress as a photograph.
+	Grain bool
 }
 
 // JPEG returns the photo. As it is stored, its first quarter, at the top and left, is white.
@@ -38,12 +41,15 @@ func (p Photo) JPEG() []byte {
 }
 
 func (p Photo) paint(width, height int) []byte {
-	img := image.NewRGBA(image.Rect(0, 0, width, height))
+	img, grain := image.NewRGBA(image.Rect(0, 0, width, height)), rand.New(rand.NewPCG(1, 1))
 	for y := range height {
 		for x := range width {
 			c := color.RGBA{uint8(p.Seed * 37 % 128), uint8(128 * x / width), uint8(128 * y / height), 255}
 			if x < width/2 && y < height/2 {
 				c = color.RGBA{255, 255, 255, 255}
+			}
+			if p.Grain {
+				c.G ^= uint8(grain.IntN(96))
 			}
 			img.SetRGBA(x, y, c)
 		}
