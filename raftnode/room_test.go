@@ -402,7 +402,18 @@ func TestRoomForUploadsSideBySide(t *testing.T) {
 			})
 		}
 		all.Wait()
-		w.left("8")
+		// What goes makes room at three boxes, and two are enough for an upload: one that goes past a may spare a removed file.
+		// Sixteen chunks need the room of six.
+		stay := min(max(len(w.removed()), 1), 3)
+		w.left(strings.Join([]string{"6", "7", "8"}[3-stay:], " "))
+		for i := range 8 {
+			data := noise(byte(20+i), unit)
+			mustGet(w.T, w.ctx, w.a, w.files, strconv.Itoa(i), data)
+			without := slices.DeleteFunc(w.c.Up(), func(b *raftnodetest.Box) bool { return b.Chunks.Has(chunk.Sum(data)) })
+			if len(without) > 1 {
+				w.Errorf("%d boxes lack file %d", len(without), i)
+			}
+		}
 	})
 }
 
