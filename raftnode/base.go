@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/disk"
 	"redhen/raftnode/entry"
 	"redhen/raftnode/exchange"
+	"redhen/raftnode/member"
 	"redhen/raftnode/peer"
 	"redhen/raftnode/recovery"
 	"redhen/raftnode/tally"
@@ -55,6 +56,7 @@ type events struct {
 	logGone func(*group)                                           // its log ends before what it promised
 	waits   func(*replica)                                         // it was opened without a state or a log
 	parted  func(g *group, from ident.BoxID, term, atLeast uint64) // its state is not that of its leader
+	clash   func(ident.ShardID, directory.Placement, member.Set)   // the two give one number to two boxes
 
 	// From anywhere.
 	circleNews   func() // follow, soon

@@ -332,6 +332,40 @@ func TestBoxesAndSpacesOfAPartedSideComeHome(t *testing.T) {
 	})
 }
 
+// Each side gives the third replica of a space to another box, and the space has gone on with the side that gives way.
+func TestANumberThatBothSidesGaveOut(t *testing.T) {
+	withCards(t, "third", func(s *cards) {
+		var err error
+		s.space, err = s.a.NewSpaceOf(s.ctx, "pair", 2)
+		allWell(s.T, err)
+		waitVoters(s.T, s.ctx, s.Circle, s.space, 2)
+		s.write(s.a, 5, 2)
+		holders, other := files{s.T, s.ctx, s.Circle, s.space}.byRole()
+		old, late := s.Box(holders[1]), s.Box(other)
+		late.Stop()
+		putBack := s.copyCard(old)
+		wantCopies(s.T, s.ctx, s.a, s.space, 3)
+		time.Sleep(20 * time.Second)
+		s.a.Crash()
+		putBack()
+		s.on(old, late)
+		for range 3 { // their terms grow, so that they go on leading
+			late.Crash()
+			time.Sleep(10 * time.Second)
+			s.on(late)
+		}
+		d, err := s.Add(s.ctx, "d", "d house")
+		allWell(s.T, err)
+		refuse(s.T, s.ctx, late, s.a.Account)
+		time.Sleep(5 * time.Second)
+		wantCopies(s.T, s.ctx, old, s.space, 3)
+		time.Sleep(20 * time.Second)
+		s.on(s.a)
+		wait(s.T, s.ctx, "three copies", func() (bool, error) { return s.Holders(s.ctx, s.space, s.a.Name, old.Name, d.Name) })
+		s.whole()
+	})
+}
+
 func TestACardFromBeforeANewNumberFindsItsPlace(t *testing.T) {
 	withCards(t, "lost log", func(s *cards) {
 		putBack := s.copyCard(s.b)

@@ -27,11 +27,16 @@ func (l *loop) reconcile() {
 		return nil
 	})
 	for shard, p := range wanted {
-		l.groups[shard].askComplete()
+		g := l.groups[shard]
+		g.askComplete()
 		if len(p.Replicas) > 0 {
-			l.groups[shard].reconcile(p.Replicas)
+			g.reconcile(p.Replicas)
 		}
-		l.groups[shard].mark = l.groups[shard].tail
+		// mutant: a number at two boxes stays so
+		if m := *g.rep.Members(); p.NumberAt(l.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.Clashes) {
+			l.on.clash(shard, p, m)
+		}
+		g.mark = g.tail
 	}
 }
 

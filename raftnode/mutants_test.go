@@ -85,6 +85,7 @@ var mutants = []mutant{
 	{name: "take a snapshot unseen", story: "TestRandomCards", does: always},
 	{name: "give way without a branch", story: "TestRandomCards", does: `return nil`},
 	{name: "a floor above what a branch has", story: "TestRandomCards", does: always},
+	{name: "a number at two boxes stays so", story: "TestANumberThatBothSidesGaveOut", does: skip},
 	{name: "complete without comparing", story: "TestAStateThatDiffersByItselfGivesWayToTheOthers", does: `return true`},
 	{name: "vote below the count", story: "TestNobodyIsElectedBelowTheCount", does: `return true`},
 	{name: "drop what raft takes back", story: "TestAWriteThatRaftTakesBackIsOfferedAgain", does: skip},

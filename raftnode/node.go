@@ -99,6 +99,7 @@ func (n *Node) wire() {
 		logGone:      n.lifecycle.logGone,
 		waits:        n.healer.heal,
 		parted:       n.eras.part,
+		clash:        n.planner.renumber,
 		circleNews:   n.steward.circleNews,
 		applied:      n.settler.applied,
 		switched:     n.diary.switched,

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 )
 
@@ -73,6 +75,29 @@ func (pl *planner) plan(ctx context.Context) error {
 		}
 	}
 	return refused
+}
+
+// renumber has the circle give new numbers to those replicas of a placement whose numbers the membership has at other
+// boxes: two sides of the circle that had parted gave them out, and the shard went on with the one that gave way. Only the
+// shard's leader can tell, which asks again with each beat.
+func (pl *planner) renumber(shard ident.ShardID, p directory.Placement, m member.Set) {
+	set := directory.SetPlacement{Shard: shard, If: p.Version, Replicas: slices.Clone(p.Replicas), Next: p.Next}
+	for id := range m.Boxes {
+		set.Next = max(set.Next, id+1)
+	}
+	for i, r := range set.Replicas {
+		if m.Clashes(r) {
+			set.Replicas[i].ID = set.Next
+			set.Next++
+		}
+	}
+	pl.spawn(func(life context.Context) {
+		ctx, end := context.WithTimeout(life, attemptFor)
+		defer end()
+		if out, err := pl.settler.Command(ctx, directory.Command{SetPlacement: &set}); err == nil {
+			pl.log.Info("placement", "shard", shard, "why", "a number at two boxes", "outcome", string(out.Code))
+		}
+	})
 }
 
 // First is Node.First.

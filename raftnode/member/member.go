@@ -62,6 +62,12 @@ func (m Set) Has(id ident.ReplicaID) bool {
 	return false
 }
 
+// Clashes reports whether the number of a replica is that of one at another box here.
+func (m Set) Clashes(r placement.Replica) bool {
+	box, ok := m.Boxes[r.ID]
+	return ok && box != r.Box
+}
+
 // IsVoter reports whether the replica votes, and still will after a change that is under way.
 func (m Set) IsVoter(id ident.ReplicaID) bool {
 	return slices.Contains(m.Conf.GetVoters(), uint64(id))
