@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -158,4 +159,30 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestAnOldHolderIsToldNothingOfMarks guards that a box of level 1 gets no field that it does not know: it would not answer.
+func TestAnOldHolderIsToldNothingOfMarks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := waitingSpace(t, 0)
+		mesh := transport.NewMesh(1)
+		defer mesh.Close()
+		s.line.Net = mesh.Join(s.cfg.Box)
+		mesh.Join("old").Handle(serviceRead, func(_ context.Context, _ ident.BoxID, st transport.Stream) {
+			var fields map[int]any
+			if err := wire.Read(st, 0, &fields); err != nil || len(fields) != 2 {
+				t.Errorf("asked %v, %v; want shard and kind", fields, err)
+			}
+			wire.Write(st, readReply{Applied: 9})
+		})
+		q, _ := s.marks.question(s.now(), readCall{Shard: s.id, Kind: readStats, barrier: true})
+		if _, err := s.askBox(t.Context(), q, "old"); err != nil {
+			t.Error(err)
+		}
+		s.marks.vouch(s.now(), extent{open: []span{{first: 1, last: 1}}}, source{})
+		q, _ = s.marks.question(s.now(), readCall{Shard: s.id, Kind: readStats})
+		if _, err := s.askBox(t.Context(), q, "old"); !errors.Is(err, errBehind) {
+			t.Errorf("after a yes to a mark: %v", err)
+		}
+	})
 }
