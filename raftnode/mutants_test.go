@@ -73,6 +73,7 @@ var mutants = []mutant{
 	{name: "another holder goes back behind what was vouched for", story: "TestReadsDoNotGoBackWithTheHolder", does: skip},
 	{name: "a mark is a term and an index", story: "TestAMarkOfWhatACardForgot", does: always},
 	{name: "a holder that lags passes the barrier", story: "TestABarrierAtABoxWithoutAReplica", does: skip},
+	{name: "a makeshift passes a barrier", story: "TestAMakeshiftPassesNoBarrier", does: skip},
 	{name: "a start believes any wall", story: "TestRandomClocks", does: skip},
 	{name: "a folder takes the unseen along", story: "TestAFolderTakesNothingUnseenAlong", does: `return false`},
 	{name: "no promises at level 1", story: "TestAPromiseIsKeptAtLevel1", does: always},

@@ -18,7 +18,7 @@ func (s *Space) answerHere(rep *replica, q readCall) (r readReply, err error) {
 	old, now := rep.level() < 2, rep.clock()
 	var where []byte
 	err = s.sight(rep, func(v sight) error {
-		if !s.marks.showing(s.now(), v) {
+		if now := s.now(); rep.isMakeshift() && !s.marks.mayMakeShift(now) || !s.marks.showing(now, v) {
 			return fmt.Errorf("%w: %w", ErrApart, errBehind)
 		}
 		applied, open := v.at.Index, v.digest

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/provision/ident"
@@ -25,6 +26,8 @@ var (
 // marks is what a space remembers so that Shown and Has keep their word where its reads go back: when a leader takes entries
 // out of the log, a state is restored, or another box answers.
 type marks struct {
+	passed atomic.Pointer[time.Time] // the last barrier at another box
+
 	mu      sync.Mutex // guards what follows
 	vouched memory     // by Has, or by a barrier at another box: no read shows less
 	vouches uint64     // counts what was added to it

@@ -23,11 +23,8 @@ func (s *Space) Barrier(ctx context.Context) error {
 			// mutant: read without ReadIndex
 			return s.loop.barrier(ctx, s.id)
 		}
-		r, err := s.askOthers(ctx, readCall{Shard: s.id, Kind: readStats, barrier: true})
-		switch {
+		switch err := s.barrierElsewhere(ctx); {
 		case err == nil:
-			shown, _ := unpack(r.Shown)
-			s.marks.vouch(s.now(), extent{at: shown.at}, source{})
 			return nil
 		case errors.Is(err, ErrNoSpace) && s.replicas.get(s.id) == nil:
 			return err
@@ -35,6 +32,27 @@ func (s *Space) Barrier(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
 		}
 	}
+}
+
+// barrierElsewhere tries once. It does not where a makeshift would answer the reads that follow.
+func (s *Space) barrierElsewhere(ctx context.Context) error {
+	// mutant: a makeshift passes a barrier
+	if s.stranded() != nil {
+		return ErrApart
+	}
+	r, err := s.askOthers(ctx, readCall{Shard: s.id, Kind: readStats, barrier: true})
+	if err == nil {
+		shown, _ := unpack(r.Shown)
+		s.marks.vouch(s.now(), extent{at: shown.at}, source{})
+		s.marks.passed.Store(new(s.now()))
+	}
+	return err
+}
+
+// mayMakeShift reports whether a makeshift may answer: not soon after a barrier at another box.
+func (m *marks) mayMakeShift(now time.Time) bool {
+	passed := m.passed.Load()
+	return passed == nil || now.Sub(*passed) >= marksFor
 }
 
 // Apart reports whether this box knows already that a Barrier would fail now. Without a replica it goes by whom it

@@ -330,6 +330,29 @@ func TestABarrierAtABoxWithoutAReplica(t *testing.T) {
 	})
 }
 
+// A box that was given up hears nobody, and without its log shows what its state has. Its calls may be answered all the same.
+func TestAMakeshiftPassesNoBarrier(t *testing.T) {
+	withFiles(t, "a b", 2, func(f files) {
+		b := f.c.Box("b")
+		f.put("a", "before", "1")
+		f.together()
+		b.Stop()
+		time.Sleep(10 * time.Second)
+		f.takeOver("a", "b")
+		f.put("a", "since", "2")
+		f.check(errors.Join(b.LoseLog(), b.Start()))
+		f.check(f.barrier("b")) // just started, it takes the others to be there
+		f.wantTexts("b", "1", "2")
+		time.Sleep(5 * time.Second)
+		f.wantNoListFor("b", 5*time.Second)
+		if f.barrier("b") == nil || !f.at("b").Apart() {
+			f.Error("it does not know that it is apart")
+		}
+		time.Sleep(10 * time.Second)
+		f.wantTexts("b", "1")
+	})
+}
+
 // Holders of level 1 do not tell what they show, and are not asked.
 func TestOldHoldersVouchForNothing(t *testing.T) {
 	withFiles(t, "a b c", 2, func(f files) {

@@ -31,6 +31,9 @@ func (s *Space) makeshift() *replica {
 	return nil
 }
 
+// isMakeshift reports whether makeshift may return the replica.
+func (r *replica) isMakeshift() bool { return r.lacksLog() || r.standsIn() }
+
 // stranded returns the makeshift while a box that has friends hears none that holds the space.
 func (s *Space) stranded() *replica {
 	rep := s.makeshift()
