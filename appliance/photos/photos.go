@@ -53,7 +53,7 @@ type Config struct {
 	// Previews decodes pictures; nil means a Maker of its own.
 	Previews *preview.Maker
 	// Circle has the spaces whose prints Run makes; nil means none, and then Order reads
-	// the beginning of every photo that it does not know.
+	// the facts of the photos that it does not know, for some seconds.
 	Circle Circle
 	// Box is this one, and Net reaches the others. They go with Circle.
 	Box ident.BoxID
@@ -79,6 +79,7 @@ type Library struct {
 	mu   sync.Mutex // guards what follows
 	open map[space.Identity]*collection
 	made int
+	over bool // Run has ended, and the folder is no longer this library's
 }
 
 // New returns a Library. It works without Run, but does nothing ahead of time.
@@ -150,9 +151,10 @@ func (l *Library) use(fs *space.FS) (c *collection, done func()) {
 	}
 }
 
+// newCollection reads nothing yet. mu is held.
 func (l *Library) newCollection(id space.Identity, held bool) *collection {
 	var where prints.Config
-	if held && id.Shard != 0 && l.cfg.Dir != "" {
+	if held && id.Shard != 0 && l.cfg.Dir != "" && !l.over {
 		where = prints.Config{Path: filepath.Join(l.cfg.Dir, id.Shard.String()), Room: l.cfg.Room}
 	}
 	c := &collection{id: id, held: held, busy: make(chan struct{}, 1)}

@@ -84,6 +84,7 @@ func (l *Library) clear(held []ident.ShardID) {
 func (l *Library) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.over = true
 	for _, c := range l.open {
 		l.drop(c)
 	}
