@@ -68,7 +68,7 @@ func TestWhoHasNoBoxIsNotAskedToInviteOne(t *testing.T) {
 		t.Helper()
 		body, _ := robin.get("/")
 		has(t, body, "All yours is")
-		lacks(t, body, "/invite/", "nvite a friend", "A friend’s house")
+		lacks(t, body, "/invite/", "nvite a friend", "A friend’s house makes")
 	}
 	look()
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")

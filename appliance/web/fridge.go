@@ -36,7 +36,7 @@ type fridgeLine struct {
 
 func (q *request) cardPage() error {
 	names, r := q.people(), q.cfg.Circle.Roster()
-	card := fridgeCard{Name: names[q.Who.Account], Login: q.Who.Name, Circle: r.Name(), Day: q.Words.Date(q.cfg.Now()),
+	card := fridgeCard{Name: names[q.Who.Account], Login: q.Who.Name, Circle: r.Name(), Day: q.Words.LongDate(q.cfg.Now()),
 		Local: page.CommonName, World: q.domain(), Alone: len(r.Houses()) < 2, Keeper: q.IsKeeper()}
 	if card.World != "" { // of the circle, not of this house, which may be the one that burns
 		code, err := qr.Draw("https://" + card.World + "/")

@@ -9,6 +9,8 @@ import (
 
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
+	"redhen/appliance/web/gallery"
+	"redhen/appliance/web/lately"
 	"redhen/provision/alphabet"
 )
 
@@ -18,10 +20,19 @@ const (
 	lookWaits = 3 * time.Second
 )
 
+// How many photos Home shows.
+const (
+	newestPhotos = 24
+	photosOfWeek = 8
+)
+
 // things is what Home shows of a person's own.
 type things struct {
+	gallery.Glance
 	Wait  string // why there is nothing yet
 	Files []fileLine
+	Eggs  *clutch
+	Offer bool // of the card for the fridge
 }
 
 type fileLine struct{ Name, URL, Kind, Where, When string }
@@ -33,14 +44,44 @@ func (q *request) things(patience time.Duration) (t things) {
 	if err != nil {
 		return q.noThings(err)
 	}
-	files, err := q.newFiles.Of(ctx, fs)
-	if err != nil {
+	if t.Glance, err = q.newPhotos.Of(ctx, fs, q.lookAtPhotos()); err != nil {
 		return q.noThings(err)
+	}
+	files, err := q.newFiles.Of(ctx, fs, lately.LookAtFiles)
+	switch {
+	case err != nil && t.Count == 0:
+		return q.noThings(err)
+	case err != nil:
+		return t
 	}
 	for _, info := range files.Newest {
 		t.Files = append(t.Files, q.fileLine(info))
 	}
+	b := q.beginning(t)
+	t.Eggs = b.eggs(q.Words)
+	t.Offer = t.Eggs == nil && b.Friend && files.Top.Props[offeredProp] == nil
 	return t
+}
+
+// lookAtPhotos goes on when the request has ended, and so has a copy of it that cannot answer.
+func (q *request) lookAtPhotos() lately.Look[gallery.Glance] {
+	later, pages := *q.Request, q.gallery
+	later.W, later.R = nil, q.R.WithContext(q.R.Context())
+	return func(ctx context.Context, _ *space.FS) (gallery.Glance, error) {
+		later.R = later.R.WithContext(ctx)
+		return pages.Glance(&later, newestPhotos, photosOfWeek)
+	}
+}
+
+func (q *request) beginning(t things) beginning {
+	b := beginning{Photos: t.Count, Files: len(t.Files) > 0, Keeper: q.IsKeeper(), Friend: len(q.cfg.Circle.Roster().Houses()) > 1}
+	if own, err := q.cfg.Circle.Account(q.Who.Name); err == nil {
+		b.Age, b.Connected = q.cfg.Now().Sub(timeOf(own.Created)), len(own.Devices) > 0
+	}
+	if r, ok := q.report(); ok {
+		b.Spread = r.Spread(q.Who.Name)
+	}
+	return b
 }
 
 func (q *request) noThings(why error) things {

@@ -296,8 +296,9 @@ type Server struct {
 	shorts  *shorts
 	guesses *guesses
 
-	arrivals *arrivals
-	newFiles *lately.Reader[lately.Files]
+	arrivals  *arrivals
+	newFiles  *lately.Reader[lately.Files]
+	newPhotos *lately.Reader[gallery.Glance]
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -314,7 +315,7 @@ func New(cfg Config) (*Server, error) {
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
 		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
 	}
-	s.newFiles = lately.NewFiles(cfg.Ran)
+	s.newFiles, s.newPhotos = lately.NewFiles(cfg.Ran), lately.New[gallery.Glance](cfg.Ran, 0, 4) // the library knows when it has to read
 	var err error
 	s.site, err = page.New(page.Config{
 		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: words.All(),

@@ -27,11 +27,11 @@ type Files struct {
 
 // NewFiles returns a Reader of them; now has a monotonic reading.
 func NewFiles(now func() time.Time) *Reader[Files] {
-	return &Reader[Files]{now: now, look: look, rightFor: time.Minute, rest: 20}
+	return New[Files](now, time.Minute, 20)
 }
 
-// look reads all names twice at most: behind a thousand photos it asks only for known endings.
-func look(ctx context.Context, fs *space.FS) (f Files, err error) {
+// LookAtFiles reads all names twice at most: behind a thousand photos it asks only for known endings.
+func LookAtFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
 	if f.Top, err = fs.Stat(ctx, "/"); err != nil {
 		return f, err
 	}

@@ -4,10 +4,12 @@ package lately
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
 	"redhen/appliance/space"
+	"redhen/appliance/words"
 	"redhen/provision/ident"
 )
 
@@ -17,15 +19,28 @@ const (
 	quick      = 100 * time.Millisecond // after such a reading nobody rests
 )
 
-// Reader keeps one T for each person. It is safe for concurrent use.
+// Look reads a T, as long as its context lasts: longer than the request that gave it.
+type Look[T any] func(context.Context, *space.FS) (T, error)
+
+// Reader keeps one T for each person and language. It is safe for concurrent use.
 type Reader[T any] struct {
 	now      func() time.Time
-	look     func(context.Context, *space.FS) (T, error)
 	rightFor time.Duration // without word of a change: a box that has no copy of the space gets none
 	rest     time.Duration // so many times as long as a reading took: an import changes the space all night
 
 	mu   sync.Mutex // guards kept and what it points to
-	kept map[ident.AccountID]*reading[T]
+	kept map[asker]*reading[T]
+}
+
+type asker struct {
+	who ident.AccountID
+	in  *words.Words
+}
+
+// New returns a Reader that believes a reading for rightFor, unless the space tells of a change,
+// and rests so many times as long as a slow one took. now has a monotonic reading.
+func New[T any](now func() time.Time, rightFor time.Duration, rest int) *Reader[T] {
+	return &Reader[T]{now: now, rightFor: rightFor, rest: time.Duration(rest), kept: map[asker]*reading[T]{}}
 }
 
 type reading[T any] struct {
@@ -41,8 +56,8 @@ type reading[T any] struct {
 // Of returns what is known of the space of whoever has this view; nobody may change it. It waits
 // for a new reading only as long as ctx lasts, and then returns the one before. Without one, the
 // error is that of the last reading, or else that of ctx.
-func (r *Reader[T]) Of(ctx context.Context, fs *space.FS) (T, error) {
-	k, running := r.renew(ctx, fs)
+func (r *Reader[T]) Of(ctx context.Context, fs *space.FS, look Look[T]) (T, error) {
+	k, running := r.renew(ctx, fs, look)
 	if running != nil {
 		select {
 		case <-running:
@@ -64,24 +79,22 @@ func (r *Reader[T]) Of(ctx context.Context, fs *space.FS) (T, error) {
 func (r *Reader[T]) Forget(who ident.AccountID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.kept, who)
+	maps.DeleteFunc(r.kept, func(a asker, _ *reading[T]) bool { return a.who == who })
 }
 
 // renew begins a reading if one is due.
-func (r *Reader[T]) renew(ctx context.Context, fs *space.FS) (*reading[T], <-chan struct{}) {
+func (r *Reader[T]) renew(ctx context.Context, fs *space.FS, look Look[T]) (*reading[T], <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.kept == nil {
-		r.kept = map[ident.AccountID]*reading[T]{}
-	}
-	k, had := r.kept[fs.Account()]
+	key := asker{fs.Account(), words.In(ctx)}
+	k, had := r.kept[key]
 	if !had {
 		k = &reading[T]{}
-		r.kept[fs.Account()] = k
+		r.kept[key] = k
 	}
 	if !had || k.running == nil && r.due(k) {
 		k.running = make(chan struct{})
-		go r.read(context.WithoutCancel(ctx), fs, k) // it ends after giveUp
+		go r.read(context.WithoutCancel(ctx), fs, look, k) // it ends after giveUp
 	}
 	return k, k.running
 }
@@ -102,11 +115,11 @@ func (r *Reader[T]) due(k *reading[T]) bool {
 	}
 }
 
-func (r *Reader[T]) read(ctx context.Context, fs *space.FS, k *reading[T]) {
+func (r *Reader[T]) read(ctx context.Context, fs *space.FS, look Look[T], k *reading[T]) {
 	ctx, end := context.WithTimeout(ctx, giveUp)
 	defer end()
 	begun, changed := r.now(), fs.Changed() // before it is read
-	value, err := r.look(ctx, fs)
+	value, err := look(ctx, fs)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if k.err = err; err == nil {

@@ -36,7 +36,7 @@ func put(t *testing.T, fs *space.FS, paths ...string) {
 
 func names(t *testing.T, fs *space.FS) (list []string) {
 	t.Helper()
-	files, err := NewFiles(time.Now).Of(t.Context(), fs)
+	files, err := NewFiles(time.Now).Of(t.Context(), fs, LookAtFiles)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,20 +70,20 @@ func TestNobodyWaitsForASlowReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var readings atomic.Int32
 		var away atomic.Bool
-		r := &Reader[int32]{now: time.Now, rightFor: time.Minute, rest: 20, look: func(context.Context, *space.FS) (int32, error) {
+		r, look := New[int32](time.Now, time.Minute, 20), func(context.Context, *space.FS) (int32, error) {
 			time.Sleep(time.Second)
 			if away.Load() {
 				return 0, space.ErrUnreachable
 			}
 			return readings.Add(1), nil
-		}}
+		}
 		fs := newSpace(t)
 		after := func(d time.Duration, why string, want int32, wantErr error) {
 			t.Helper()
 			time.Sleep(d)
 			ctx, end := context.WithTimeout(t.Context(), time.Millisecond)
 			defer end()
-			if got, err := r.Of(ctx, fs); got != want || !errors.Is(err, wantErr) {
+			if got, err := r.Of(ctx, fs, look); got != want || !errors.Is(err, wantErr) {
 				t.Fatalf("%s: got %d, %v; want %d, %v", why, got, err, want, wantErr)
 			}
 		}

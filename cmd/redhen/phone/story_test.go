@@ -96,6 +96,7 @@ func story(t *testing.T, plain bool) {
 	clara.accepts(invitation)
 	pictures := drawPictures(t, 23)
 	clara.uploads(oak, pictures[:20])
+	clara.hatches(oak)
 	anna.open(mill.URL() + "/circle") // her account is seconds old, and a box tells only of copies that it has seen
 	anna.sees("The files of Clara: complete in 2 houses")
 	ben.t.Log("Ben's house burns")
@@ -115,7 +116,7 @@ func (p *phone) claims(at *house) {
 	p.look("claim")
 	p.fill("circle", "Riverside", "house", "Mill Lane", "person", "Anna Brown", "login", "anna", "password", annas)
 	p.tap("Begin")
-	p.sees("All yours is here.", "Welcome, Anna Brown")
+	p.sees("All yours is here.", "Welcome, Anna Brown", "Three eggs to hatch")
 	p.look("home-alone")
 }
 
