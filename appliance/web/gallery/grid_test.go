@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -152,7 +153,7 @@ func BenchmarkGrid(b *testing.B) {
 		{"photo", "/photo/ada" + o.At(99*onPage).Path}, {"month", "/photos?q=july+2024"}, {"name", "/photos?q=img_2019"},
 	} {
 		b.Run(c[0], func(b *testing.B) {
-			size := 0
+			size, before := 0, worked(b)
 			for b.Loop() {
 				body, code := person.get(c[1])
 				if size = len(body); code != 200 {
@@ -160,6 +161,16 @@ func BenchmarkGrid(b *testing.B) {
 				}
 			}
 			b.ReportMetric(float64(size), "bytes")
+			b.ReportMetric((worked(b)-before).Seconds()*1000/float64(b.N), "cpu-ms")
 		})
 	}
+}
+
+// worked is the time that processors have spent on this process, whatever else the machine does.
+func worked(b *testing.B) time.Duration {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -24,7 +24,9 @@ type Shot struct {
 	// Caption is written on it.
 	Caption string
 	// Draw is the original, if a browser is to make the print of it.
-	Draw                  string
+	Draw string
+	// Waits says that its print is yet to be made: until then it may be blurred.
+	Waits                 bool
 	Film, Live, Favourite bool
 }
 
@@ -89,6 +91,7 @@ func (v *view) shot(ph photos.Photo, day string) Shot {
 	s := Shot{
 		ID: "p" + ph.Tag, URL: v.within(v.urlOf("/photo", ph.Path)), Print: v.urlOf("/print", ph.Path) + "?v=" + ph.Tag,
 		Alt: day + ", " + alphabet.Shown(name), Shape: shapeOf(ph.Width, ph.Height), Film: ph.Film, Live: ph.Live != "", Favourite: ph.Favourite,
+		Waits: !ph.Printed && !ph.None,
 	}
 	switch {
 	case s.Film:

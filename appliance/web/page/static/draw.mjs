@@ -47,15 +47,28 @@ export const offer = async (from, film, to) => {
   }
 };
 
+// The tiny picture that a photo has inside gives way to its print when the box has made that.
+const sharpen = async (img) => {
+  const src = img.src;
+  for (let n = 1; n <= 5; n++) {
+    await new Promise((resolve) => setTimeout(resolve, 1000 * 2 ** n));
+    if (img.naturalHeight > 240) return;
+    if (img.complete) img.src = `${src}&again=${n}`;
+  }
+};
+
 // Those of a page are drawn when they come into sight, one at a time.
+const met = new WeakSet();
 let turn = Promise.resolve();
 const sight = new IntersectionObserver((entries) => {
   for (const { target: img } of entries.filter((entry) => entry.isIntersecting)) {
     sight.unobserve(img);
-    turn = turn.then(async () => {
+    met.add(img);
+    if (!img.dataset.draw) sharpen(img);
+    else turn = turn.then(async () => {
       if (await offer(img.dataset.draw, "film" in img.dataset, img.src)) img.src += "&drawn";
     });
   }
 });
-export const watch = (part) => part.querySelectorAll("img[data-draw]").forEach((img) => sight.observe(img));
+export const watch = (part) => part.querySelectorAll("img[data-draw], img[data-waits]").forEach((img) => met.has(img) || sight.observe(img));
 watch(document);

@@ -108,7 +108,7 @@ if (months) {
   history.scrollRestoration = "manual";
   document.documentElement.style.overflowAnchor = "none";
   const asked = years?.querySelector("ul [aria-current]:not(.when > ul > li > a)") ?? years?.querySelector("[aria-current]");
-  if (asked) years.scrollLeft = asked.offsetLeft - 120;
+  if (asked) years.scrollLeft = asked.offsetLeft - years.clientWidth / 2;
   arrive();
   let still;
   addEventListener("scroll", () => {

@@ -6,7 +6,6 @@ const main = document.querySelector("main");
 const part = (name) => main.querySelector(`.stage ${name}`);
 const calm = matchMedia("(prefers-reduced-motion: reduce)");
 const opened = main.querySelector(".stage").dataset.id;
-main.classList.add("swipes");
 
 const read = async (...request) => {
   const answer = await fetch(...request);
@@ -145,7 +144,8 @@ addEventListener("pageshow", (event) => event.persisted && glide("0").then(() =>
 // Forms are answered in place, too. A heart shows at once.
 main.addEventListener("submit", (event) => {
   const form = event.target;
-  if (form.dataset.plain) return;
+  put("changed", true);
+  if (form.dataset.plain || form.querySelector(".remove") && !part(".turn")) return; // the last one leads to another page
   event.preventDefault();
   const body = new URLSearchParams(new FormData(form));
   const heart = form.matches(".like") && form.querySelector("button");
@@ -153,7 +153,6 @@ main.addEventListener("submit", (event) => {
     heart.setAttribute("aria-pressed", form.elements.on.value === "yes");
     form.elements.on.value = form.elements.on.value === "yes" ? "no" : "yes";
   }
-  put("changed", true);
   turning = turning.then(async () => {
     const answer = await read(form.action, { method: "POST", body });
     if (heart && answer.page.querySelector(".stage") && !answer.page.querySelector(".note")) return;
