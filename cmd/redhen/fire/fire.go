@@ -161,6 +161,9 @@ func (s *story) burn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := addPhotos(ctx, s.a); err != nil {
+		return err
+	}
 	start := time.Now()
 	up, err := s.startUpload(ctx, s.a)
 	if err != nil {
@@ -198,7 +201,7 @@ func (s *story) burn(ctx context.Context) error {
 // goOn is what people do right after the fire: log in elsewhere, go on with the
 // session that the burnt box gave them, and write.
 func (s *story) goOn(ctx context.Context, burnt time.Time, session *http.Cookie) error {
-	var login, page time.Duration
+	var login, page, grid time.Duration
 	var group errgroup.Group
 	group.Go(func() error {
 		cookie, err := logIn(ctx, s.c) // nobody has logged in there before
@@ -210,12 +213,18 @@ func (s *story) goOn(ctx context.Context, burnt time.Time, session *http.Cookie)
 		page = time.Since(burnt)
 		return err
 	})
+	group.Go(func() error {
+		err := seesPhotos(ctx, s.b, session)
+		grid = time.Since(burnt)
+		return err
+	})
 	at, kept, err := firstWrite(ctx, newDAV(s.b), s.ledger, burnt)
 	if err := errors.Join(err, group.Wait()); err != nil {
 		return err
 	}
 	s.seconds("fire_logged_in_elsewhere_after", login)
 	s.seconds("fire_old_session_served_after", page)
+	s.seconds("fire_photos_seen_elsewhere_after", grid)
 	s.seconds("fire_first_write_answered_after", at)
 	s.seconds("fire_first_write_in_two_houses_after", kept)
 	return nil

@@ -41,24 +41,29 @@ func logIn(ctx context.Context, box *child.Box) (*http.Cookie, error) {
 
 // seesFiles opens the person's files at a box with a cookie that any box gave.
 func seesFiles(ctx context.Context, box *child.Box, cookie *http.Cookie) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, box.URL()+"/files/"+person, nil)
+	page, err := open(ctx, box, cookie, "/files/"+person)
+	if err == nil && !strings.Contains(string(page), "Album") {
+		err = fmt.Errorf("open files at %s: the page is without the albums", box.URL())
+	}
+	return err
+}
+
+// open returns what a box has at a path.
+func open(ctx context.Context, box *child.Box, cookie *http.Cookie, path string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, box.URL()+path, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if cookie != nil {
 		req.AddCookie(cookie)
 	}
 	resp, err := browser().Do(req)
 	if err != nil {
-		return fmt.Errorf("open files: %w", err)
+		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	defer resp.Body.Close()
-	html, err := io.ReadAll(io.LimitReader(resp.Body, 8<<20))
-	if err != nil {
-		return fmt.Errorf("open files: %w", err)
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("open %s at %s: the page answers %s", path, box.URL(), resp.Status)
 	}
-	if resp.StatusCode != http.StatusOK || !strings.Contains(string(html), "Album") {
-		return fmt.Errorf("open files at %s: the page answers %s, without the albums", box.URL(), resp.Status)
-	}
-	return nil
+	return io.ReadAll(io.LimitReader(resp.Body, 8<<20))
 }

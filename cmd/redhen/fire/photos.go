@@ -1,0 +1,51 @@
+package fire
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"html"
+	"image/jpeg"
+	"net/http"
+	"regexp"
+	"time"
+
+	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/demo/poster"
+)
+
+// photos is how many the person has put into the house that burns.
+const photos = 12
+
+// addPhotos puts them at a box.
+func addPhotos(ctx context.Context, box *child.Box) error {
+	for i := range photos {
+		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, Taken: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
+		if _, err := newDAV(box).put(ctx, fmt.Sprintf("holiday-%d.jpg", i), bytes.NewReader(p.JPEG())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seesPhotos opens the grid at a box, and the picture of each of those photos in it.
+func seesPhotos(ctx context.Context, box *child.Box, cookie *http.Cookie) error {
+	grid, err := open(ctx, box, cookie, "/photos?q=holiday")
+	if err != nil {
+		return err
+	}
+	prints := regexp.MustCompile(`<img src="(/print/[^"]+)"`).FindAllSubmatch(grid, -1)
+	if len(prints) != photos {
+		return fmt.Errorf("the grid at %s has %d of %d photos", box.URL(), len(prints), photos)
+	}
+	for _, address := range prints {
+		picture, err := open(ctx, box, cookie, html.UnescapeString(string(address[1])))
+		if err == nil {
+			_, err = jpeg.DecodeConfig(bytes.NewReader(picture))
+		}
+		if err != nil {
+			return fmt.Errorf("a photo of the grid: %w", err)
+		}
+	}
+	return nil
+}
