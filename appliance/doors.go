@@ -60,8 +60,8 @@ func (a *Appliance) openDoors() (err error) {
 		return nil
 	}
 	cfg := web.Config{
-		Organizer: a.shared.organizer,
-		Box:       a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
+		Organizer: a.shared.organizer, Photos: a.shared.photos,
+		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
