@@ -106,12 +106,14 @@ func seek(o *photos.Order, cursor string) int {
 	})
 }
 
-// years lists those that have photos; one that was asked for has its months. A single month needs none.
+// years lists those that have photos; one that was asked for, or the only one, has its months.
+// A single month needs none.
 func (v *view) years(o *photos.Order, now time.Time) (list []jump) {
 	months, open := o.Months(), v.R.URL.Query().Has("to")
 	if len(months) < 2 {
 		return nil
 	}
+	open = open || months[0].Year == months[len(months)-1].Year
 	for i, m := range months {
 		year := strconv.Itoa(m.Year)
 		if i == 0 || m.Year != months[i-1].Year {

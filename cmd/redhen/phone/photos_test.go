@@ -51,10 +51,20 @@ func withPhotos(t *testing.T, plain bool) (p *phone, base string) {
 	}
 	p.addsPhotos(takePhotos(t, 30, time.Date(2024, 7, 30, 15, 0, 0, 0, time.UTC), 3*24*time.Hour))
 	p.sees("July 2024", "June 2024", "May 2024")
-	p.look("photos")
+	p.glances("photos")
 	p.rowsAreEven()
 	p.opensOne()
 	return p, base
+}
+
+// glances is look; the short run has time for axe alone.
+func (p *phone) glances(page string) {
+	p.t.Helper()
+	if !testing.Short() {
+		p.look(page)
+	} else if found := p.axe(); found != "" {
+		p.t.Errorf("%s: axe finds\n%s", page, found)
+	}
 }
 
 // takePhotos writes n photos of several shapes, from a time on backwards.
@@ -79,9 +89,10 @@ func (p *phone) addsPhotos(files []string) {
 	p.sees(fmt.Sprintf("%d photos are here", len(files)))
 }
 
-// rowsAreEven: the photos of a row have one height, none is huge, and each has its print.
+// rowsAreEven: the photos of a row have one height, none is huge, and none has the icon for a print.
 func (p *phone) rowsAreEven() {
 	p.t.Helper()
+	p.comesTo("the first prints are there", `[...document.querySelectorAll(".shots img")].slice(0, 7).every(img => img.naturalWidth)`)
 	if odd := value[string](p, `[...document.querySelectorAll(".shots img")].filter((img, i, all) => {
 		const own = img.getBoundingClientRect(), before = all[i-1]?.getBoundingClientRect();
 		return own.height < 80 || own.height > 260 || before && before.top == own.top && Math.abs(before.height - own.height) > 1 || img.naturalWidth == 320;
@@ -117,7 +128,7 @@ func (p *phone) opensOne() {
 	p.t.Helper()
 	p.do("open a photo", chromedp.Click(`img[alt^="27 July 2024"]`, chromedp.NodeVisible))
 	p.sees("27 July 2024")
-	p.look("photo")
+	p.glances("photo")
 	if p.noJS {
 		p.tap("Older photo")
 	} else {
