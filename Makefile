@@ -55,6 +55,7 @@ again = rm -f $(OUT)/again-$@; $(3) $$($(GO) tool -n gotestsum) --format standar
 check: ## formatting, vet, staticcheck, tidy go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -d . | head -40; echo "gofmt: see above"; exit 1; }
 	$(GO) vet $(PKGS)
+	$(GO) vet -tags nohevc ./appliance/preview/...
 	$(GO) tool staticcheck $(PKGS)
 	$(GO) mod tidy -diff
 
@@ -63,7 +64,7 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-UNRACED := appliance/appliancetest provision/p2ptest provision/qr provision/roster raftnode/catalog
+UNRACED := appliance/appliancetest provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
 BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs

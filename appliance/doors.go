@@ -60,7 +60,7 @@ func (a *Appliance) openDoors() (err error) {
 		return nil
 	}
 	cfg := web.Config{
-		Organizer: a.shared.organizer, Photos: a.shared.photos,
+		Organizer: a.shared.organizer, Photos: a.shared.photos, Previews: a.shared.previews, Uploads: a.shared.uploads,
 		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
@@ -143,7 +143,6 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 	}
 	serve(a.socket, a.localGate(a.localDoor()))
 	if a.http != nil {
-		defer a.shared.uploads.Close()
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
 		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
 		group.Go(func() error { return a.pages.Run(ctx) })

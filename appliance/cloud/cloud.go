@@ -23,7 +23,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 )

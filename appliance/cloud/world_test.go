@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/space/spacetest"
 	"redhen/appliance/status"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 )

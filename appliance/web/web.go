@@ -20,11 +20,13 @@ import (
 	"redhen/appliance/firstboot"
 	"redhen/appliance/organizer"
 	"redhen/appliance/photos"
+	"redhen/appliance/preview"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
 	"redhen/appliance/trash"
+	"redhen/appliance/upload"
 	"redhen/appliance/web/agenda"
 	"redhen/appliance/web/bring"
 	"redhen/appliance/web/care"
@@ -233,6 +235,9 @@ type Config struct {
 	Organizer *organizer.Organizer
 	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
 	Photos *photos.Library
+	// Previews and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
+	Previews *preview.Maker
+	Uploads  *upload.Uploads
 	// Bring is for bringing photos in; without a Porter there are no pages for that.
 	Bring bring.Config
 	// Near are the other boxes of the circle on the network of this house.
@@ -309,7 +314,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
-	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran})
+	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
 	s.gallery = &gallery.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.files}
 	s.connect = &connect.Pages{
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"redhen/appliance/space"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/provision/ident"
 	"redhen/raftnode/manifest"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/space"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/provision/ident"
 	"redhen/raftnode/manifest"
 )

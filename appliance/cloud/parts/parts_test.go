@@ -12,7 +12,7 @@ import (
 	"redhen/appliance/cloud/parts"
 	"redhen/appliance/space"
 	"redhen/appliance/space/spacetest"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/raftnode/manifest"
 )
 

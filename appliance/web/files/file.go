@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/kind"
 	"redhen/appliance/photos/taken"
+	"redhen/appliance/preview"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
@@ -105,7 +106,7 @@ func (p place) line(info space.Info, where bool) line {
 	if !info.Dir {
 		k, known := kind.OfName(info.Name)
 		l.Size, l.Kind = p.Words.Bytes(info.Size), string(k.Class)
-		if (k.Drawn() || !known) && info.Size > 0 && info.Size <= picture.MaxBytes { // what a file without an ending is, only its bytes tell
+		if preview.Can(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= picture.MaxBytes { // what a file without an ending is, only its bytes tell
 			l.Small = p.urlOf("/small", info.Path) + "?version=" + url.QueryEscape(info.Version.String())
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/trash"
+	"redhen/appliance/upload"
 	"redhen/appliance/web/page"
-	"redhen/appliance/web/upload"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -40,7 +40,7 @@ type Reports interface {
 	RoomMade(whose ident.AccountID, in *words.Words, limit int) ([]status.Line, error)
 }
 
-// Config is what the pages stand on. All of it is needed, but for Previews.
+// Config is what the pages stand on. All of it is needed, but for the last group.
 type Config struct {
 	Spaces Spaces
 	People People
@@ -50,6 +50,8 @@ type Config struct {
 
 	// Previews makes the small pictures of the whole box; with nil the pages have their own.
 	Previews *preview.Maker
+	// Uploads are those of the whole box; with nil the pages have their own.
+	Uploads *upload.Uploads
 }
 
 // Pages are the pages. They are safe for concurrent use.
@@ -64,7 +66,10 @@ func New(cfg Config) *Pages {
 	if cfg.Previews == nil {
 		cfg.Previews = preview.New(preview.Config{})
 	}
-	return &Pages{cfg: cfg, uploads: upload.New(cfg.Ran), lists: &listCache{now: cfg.Ran}}
+	if cfg.Uploads == nil {
+		cfg.Uploads = upload.New(cfg.Ran)
+	}
+	return &Pages{cfg: cfg, uploads: cfg.Uploads, lists: &listCache{now: cfg.Ran}}
 }
 
 // Close ends the uploads that are under way.

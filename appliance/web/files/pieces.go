@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/space"
-	"redhen/appliance/web/upload"
+	"redhen/appliance/upload"
 	"redhen/raftnode/manifest"
 )
 
