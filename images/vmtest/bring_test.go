@@ -60,7 +60,7 @@ func stickWithHEIC(t *testing.T, n int) string {
 	dir := t.TempDir()
 	stick, drawn, heic := filepath.Join(dir, "stick"), filepath.Join(dir, "drawn.jpg"), filepath.Join(dir, "drawn.heic")
 	must(t, exec.Command("ffmpeg", "-f", "lavfi", "-i", "testsrc2=size=4032x3024,noise=alls=8", "-frames:v", "1", "-q:v", "2", drawn))
-	must(t, exec.Command("heif-enc", "-q", "40", "-t", "320", "-p", "preset=ultrafast", "-o", heic, drawn))
+	must(t, exec.Command("heif-enc", "-q", "40", "-t", "512", "-p", "preset=ultrafast", "-o", heic, drawn))
 	must(t, exec.Command("mkfs.vfat", "-C", "-F", "32", "-n", "HOLIDAY", stick, "131072"))
 	b, err := os.ReadFile(heic)
 	for i := 0; i < n && err == nil; i++ {

@@ -77,9 +77,9 @@ func Takeout(n, size int) (zips map[string][]byte, shots []Shot) {
 		}
 		for _, folder := range folders {
 			folder, title := "Takeout/Google Photos/"+folder+"/", oddName(i)
-			photo, note := asGoogle(title, i%2 == 0, 0)
+			photo, _ := asGoogle(title, i%2 == 0, 0)
 			taken[folder+photo]++
-			photo, note = asGoogle(title, i%2 == 0, taken[folder+photo]-1)
+			photo, note := asGoogle(title, i%2 == 0, taken[folder+photo]-1)
 			parts[i%3][folder+photo], parts[(i+1)%3][folder+note] = s.Bytes, Note(title, s.Taken, "favorited", s.Favourite)
 		}
 		shots = append(shots, s)

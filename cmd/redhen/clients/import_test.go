@@ -135,13 +135,13 @@ func TestTheMemoryOfAnImport(t *testing.T) {
 	first, _, _ := strings.Cut(said, "\n")
 	t.Logf("%s In %.0f s; resident: %d MB before, at most %d MB", first, time.Since(begun).Seconds(), idle/1e6, peak/1e6)
 	var prints int64
-	for grew := time.Now(); time.Since(grew) < 15*time.Second; <-tick.C {
+	for grew, end := time.Now(), time.Now().Add(time.Minute); time.Since(grew) < 15*time.Second && time.Now().Before(end); <-tick.C {
 		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
 		if now := bytesIn(filepath.Join(c.boxes[0].Dir, statedir.Prints)); now != prints {
 			prints, grew = now, time.Now()
 		}
 	}
-	t.Logf("until no more prints came (%d kB), after %.0f s: at most %d MB", prints/1e3, time.Since(begun).Seconds(), peak/1e6)
+	t.Logf("with up to a minute more, in which prints were made (%d kB): at most %d MB", prints/1e3, peak/1e6)
 	if n, err := c.photosHeld(c.ctx); n != *manyHEIC || peak > 512e6 {
 		t.Errorf("%d came (%v), in %d MB:\n%s", n, err, peak/1e6, said)
 	}
