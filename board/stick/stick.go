@@ -82,12 +82,13 @@ func partitions(all []disk.Disk) (names []string) {
 	return names
 }
 
-// MountFAT returns a Mount for FAT file systems at dir.
+// MountFAT returns a Mount for FAT file systems at dir. Its options are those of package guest:
+// who mounts a stick that is mounted already gets its names as the first one asked for them.
 func MountFAT(dir string) func(string) error {
 	return func(name string) error {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
-		return unix.Mount("/dev/"+name, dir, "vfat", unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "umask=0077")
+		return unix.Mount("/dev/"+name, dir, "vfat", unix.MS_RDONLY|unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "utf8,umask=0077")
 	}
 }
