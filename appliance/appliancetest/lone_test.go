@@ -82,7 +82,7 @@ func TestALoneBoxNamesWhatItHasLost(t *testing.T) {
 			harm()
 			r := b.soon()
 			mine, told := r.Mine(nil, "ada", false), r.ToldTo("ada", false)
-			if r.Safe != status.No || !slices.Equal(r.Broken("ada"), []string{"photo.jpg"}) || mine.Text != "One file is lost." || !strings.Contains(mine.Note, "photo.jpg") || strings.Contains(r.Sentence, "photo") {
+			if r.Safe != status.No || !slices.Equal(r.Broken("ada"), []string{"photo.jpg"}) || mine.Text != "One photo is lost." || !strings.Contains(mine.Note, "photo.jpg") || strings.Contains(r.Sentence, "photo") {
 				t.Errorf("harm %d: all read %q, ada %+v", i, r.Sentence, mine)
 			}
 			if len(told) != 1 || !strings.Contains(told[0].What, "no other house") || strings.Contains(fmt.Sprint(r.Faults), "Nothing is lost") {
