@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"redhen/appliance/cloud/caldav"
@@ -73,6 +74,7 @@ type Door struct {
 	dav    *dav.Handler
 	caldav *caldav.Door
 	parts  *parts.Files
+	noted  sync.Map // the accounts whose spaces have space.AppProp
 }
 
 // New returns the door.
@@ -83,7 +85,7 @@ func New(cfg Config) *Door {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Door{cfg, dav.New(dav.Config{Tongues: cfg.Tongues, Logger: cfg.Logger}), caldav.New(cfg.Organizer), parts.New(cfg.Uploads)}
+	return &Door{cfg: cfg, dav: dav.New(dav.Config{Tongues: cfg.Tongues, Logger: cfg.Logger}), caldav: caldav.New(cfg.Organizer), parts: parts.New(cfg.Uploads)}
 }
 
 // Before returns a handler that answers the apps, and leaves all other requests to next.

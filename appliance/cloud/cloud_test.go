@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/space"
 	"redhen/raftnode/chunk"
 )
 
@@ -127,6 +128,21 @@ func TestAnAppWhoseFileWentBesideFetchesTheRival(t *testing.T) {
 	got, there := late.Header(), first.Header()
 	if got.Get("Redhen-Beside") == "" || got.Get("OC-FileId") != there.Get("OC-FileId") || got.Get("OC-ETag") == "" || got.Get("OC-ETag") == there.Get("OC-ETag") {
 		t.Errorf("%d %q; the rival has %q", late.Code, got, there)
+	}
+}
+
+func TestTheSpaceSaysWhenAnAppHasSentAFile(t *testing.T) {
+	w := newWorld(t)
+	noted := func() bool {
+		top, err := w.files.Stat(t.Context(), "/")
+		return err == nil && top.Props[space.AppProp] != nil
+	}
+	w.app(androidAgent).want(201, "MKCOL", files+"/Camera", "")
+	w.app("rclone/v1.60").want(201, "PUT", files+"/a.jpg", "a")
+	before := noted()
+	w.app(androidAgent).want(201, "PUT", files+"/b.jpg", "b")
+	if before || !noted() {
+		t.Errorf("before the app's first file: %v; after it: %v", before, noted())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/cloud/seen"
 	"redhen/appliance/dav"
 	"redhen/appliance/space"
 )
@@ -102,10 +103,31 @@ func (q *request) wrote(p string, a space.Answer) error {
 		}
 	}
 	q.identify(info)
-	if bytes := q.r.Method == http.MethodPut || q.below(uploadsRoot); bytes && q.visit != nil {
-		return q.visit.Stored(a.Kept)
+	if q.r.Method != http.MethodPut && !q.below(uploadsRoot) {
+		return nil
 	}
-	return nil
+	q.noteApp()
+	if q.visit == nil {
+		return nil
+	}
+	return q.visit.Stored(a.Kept)
+}
+
+// noteApp has the space say that an app sends files. A box looks once for each person.
+func (q *request) noteApp() {
+	if !q.onlyLooks() && !seen.Desktop(q.r) {
+		return
+	}
+	if _, looked := q.noted.LoadOrStore(q.who.ID, true); looked {
+		return
+	}
+	top, err := q.who.Files.Stat(q.r.Context(), "/")
+	if err == nil && top.Props[space.AppProp] == nil {
+		_, err = q.who.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppProp: []byte("1")}, space.WriteOptions{})
+	}
+	if err != nil { // with the next file
+		q.noted.Delete(q.who.ID)
+	}
 }
 
 // depth returns whether a PROPFIND wants what is in a folder, too.
