@@ -82,7 +82,7 @@ func (c *Client) noAnswer(ctx context.Context, err error) error {
 		return StuckError(why)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.Is(err, fs.ErrNotExist) {
-		return &Error{CodeNoBox, fmt.Sprintf("No box runs on %s. Nothing was changed. Start one with: redhen run --state %s", c.dir, c.dir)}
+		return &Error{CodeNoBox, fmt.Sprintf("No box runs on %s. Nothing was changed. Start one with: redhen run --state %s (or, if yours runs on another folder, name that with --state)", c.dir, c.dir)}
 	}
 	return &Error{CodeBroken, "The box ended before it answered. What was asked may have been done or not. Start it again, look at redhen status, then try again."}
 }

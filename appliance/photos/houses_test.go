@@ -204,7 +204,7 @@ func TestNothingIsDoneTwiceOrWhileNothingChanges(t *testing.T) {
 		if time.Sleep(24 * time.Hour); mill.looks.Load() != looks || mill.Made() != 4 {
 			t.Errorf("%d looks in a quiet day; %d tried", mill.looks.Load()-looks, mill.Made())
 		}
-		if mill.order() == before || mill.order() != mill.order() {
+		if again := mill.order(); again == before || mill.order() != again {
 			t.Error("the order stays for a day, or not at all")
 		}
 		mill.stop()

@@ -310,7 +310,7 @@ func (d *demo) tell() {
 	}
 	fmt.Fprintf(w, `
 Log in at any of them:   name %s   password %s
-The keepers %s … have the same password.
+The keepers of the boxes (the first is %s) have the same password.
 
 To try:
   Put a file into one house and look for it in another.
