@@ -30,7 +30,7 @@ func (s Size) stepped() Size {
 }
 
 func step(side int) int {
-	for _, s := range [...]int{64, 128, 256, 384, 512, 768, 1024, 1280, 1600, 2048, 2560, 3072} {
+	for _, s := range [...]int{64, 128, 256, 320, 384, 512, 768, 1024, 1280, 1600, 2048, 2560, 3072} {
 		if 0 < side && side <= s {
 			return s
 		}
