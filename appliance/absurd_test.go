@@ -134,7 +134,9 @@ func (w walker) passkeys(values []string) {
 
 func (w walker) pages(values []string) {
 	fields := inSource(w.t, "web", `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`)
-	routes := slices.DeleteFunc(inSource(w.t, "web", routePattern), func(r string) bool { return r == "POST /logout" || r == "POST /me/password" })
+	routes := slices.DeleteFunc(inSource(w.t, "web", routePattern), func(r string) bool {
+		return r == "POST /logout" || r == "POST /me/password" || r == "POST /me/elsewhere"
+	})
 	for _, r := range routes {
 		if own := strings.Replace(r, "{space}", "anna", 1); own != r {
 			routes = append(routes, own, strings.Replace(own, "{path...}", "a.txt", 1))

@@ -79,6 +79,22 @@ func (q *request) changePassword() error {
 	return nil
 }
 
+// logOutElsewhere ends all sessions of the person, and gives this browser a new one.
+func (q *request) logOutElsewhere() error {
+	if err := q.cfg.Circle.EndSessions(q.R.Context(), q.Who.Name); err != nil {
+		return err
+	}
+	token, _, err := q.cfg.Sessions.Issue(q.Who.Account)
+	if err != nil {
+		return err
+	}
+	q.setCookie(q.Request, token)
+	n := q.newPassword(q.Say("me.elsewhere.done"))
+	n.Lines = append(n.Lines, q.Say("me.elsewhere.password"))
+	q.Tell("/me", n)
+	return nil
+}
+
 // newPassword is the note after a new password, which apps do not notice: whoever changes it
 // because a phone is gone must hear that.
 func (q *request) newPassword(text string) page.Note {

@@ -84,6 +84,8 @@ type People interface {
 	Account(login string) (directory.Account, error)
 	FreeLogin(person string) string
 	SetPassword(ctx context.Context, login, old, password string) error
+	// EndSessions logs a person out of every browser.
+	EndSessions(ctx context.Context, login string) error
 	InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
 	// Invited returns what an invitation says, false when it does not hold; zero: unknown here.
 	Invited(code string) (directory.Invite, bool)
@@ -421,6 +423,7 @@ func (s *Server) routes() {
 	s.member("POST /me/card", (*request).answerOffer)
 	s.member("POST /me/password", deciding((*request).changePassword))
 	s.mount(s.connect.Routes())
+	s.member("POST /me/elsewhere", deciding((*request).logOutElsewhere))
 	s.member("POST /me/another", (*request).another)
 	s.member("GET /me/another/{id}", (*request).anotherPage)
 	s.open("POST /language", (*request).speakHere)

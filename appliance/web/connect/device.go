@@ -116,6 +116,9 @@ func (p *Pages) remove(q *page.Request) error {
 	if err := p.Devices.RemoveDevice(q.R.Context(), acc.Name, acc.Devices[i].ID); err != nil && !refused(err, directory.Missing) {
 		return err
 	}
-	q.Tell("/me", page.Note{Text: q.Say("me.device.removed", "name", acc.Devices[i].Name)})
+	q.Tell("/me", page.Note{
+		Text:  q.Say("me.device.removed", "name", acc.Devices[i].Name),
+		Lines: []string{q.Say("me.device.removed.browser")}, Action: "/me/elsewhere", Label: q.Say("me.elsewhere.button"),
+	})
 	return nil
 }

@@ -1,0 +1,21 @@
+package circle
+
+import (
+	"context"
+
+	"redhen/raftnode/directory"
+)
+
+// EndSessions logs a person out of every browser, at every box. Their passwords stay, also those of apps.
+func (c *Circle) EndSessions(ctx context.Context, login string) error {
+	acc, err := c.Account(login)
+	if err != nil {
+		return err
+	}
+	put, err := c.cfg.Accounts.EndSessions(acc.ID)
+	if err != nil {
+		return err
+	}
+	_, err = c.command(ctx, directory.Command{PutAccount: &put})
+	return err
+}
