@@ -60,6 +60,7 @@ func (s *server) bringRoutes(mux *http.ServeMux) {
 	handle("GET /v1/spaces/{space}/room", s.destination)
 	handle("GET /v1/spaces/{space}/photos", held)
 	handle("PUT /v1/spaces/{space}/photos", arrive)
+	handle("PUT /v1/spaces/{space}/notes", complete)
 	handle("GET /v1/spaces/{space}/fingerprint", func(r *http.Request, _ *space.FS, f *bring.Files) (any, error) {
 		return f.Fingerprint(r.Context(), r.FormValue("path"))
 	})
@@ -101,9 +102,21 @@ func arrive(r *http.Request, _ *space.FS, f *bring.Files) (any, error) {
 	var a bring.Arrival
 	err := json.Unmarshal([]byte(r.URL.Query().Get("arrival")), &a)
 	if err != nil || a.Size != r.ContentLength || a.Size <= 0 || !a.ModTime.IsZero() && !space.CanKeep(a.ModTime) {
-		return nil, &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
+		return nil, badArrival()
 	}
 	return nil, f.Put(r.Context(), a, r.Body)
+}
+
+func complete(r *http.Request, _ *space.FS, f *bring.Files) (any, error) {
+	var a bring.Arrival
+	if json.NewDecoder(io.LimitReader(r.Body, maxBody)).Decode(&a) != nil {
+		return nil, badArrival()
+	}
+	return nil, f.Complete(r.Context(), a)
+}
+
+func badArrival() error {
+	return &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
 }
 
 func imports(r *http.Request, _ *space.FS, f *bring.Files) (any, error) {

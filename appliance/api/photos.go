@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -59,6 +60,15 @@ func (p Photos) Put(ctx context.Context, a bring.Arrival, content io.Reader) err
 		return fmt.Errorf("ask the box: %w", err)
 	}
 	return p.put(ctx, "/photos?arrival="+url.QueryEscape(string(about)), content, a.Size, &struct{}{})
+}
+
+// Complete gives a file that is there what it lacks.
+func (p Photos) Complete(ctx context.Context, a bring.Arrival) error {
+	about, err := json.Marshal(a)
+	if err != nil {
+		return fmt.Errorf("ask the box: %w", err)
+	}
+	return p.put(ctx, "/notes", bytes.NewReader(about), int64(len(about)), &struct{}{})
 }
 
 // Report keeps the report of an import, and returns its path.

@@ -22,6 +22,10 @@ const (
 	Prop = "redhen:brought"
 	// AlbumsProp has the titles of the albums that a photo was in, as a list in JSON.
 	AlbumsProp = "redhen:albums"
+	// CaptionProp has what somebody wrote below a photo.
+	CaptionProp = "redhen:caption"
+	// StarProp says that an import gave a star: one that is taken away is not given again.
+	StarProp = "redhen:star"
 	// FolderProp has the folder of the source that a photo lay in, where no album tells more.
 	FolderProp = "redhen:folder"
 	// ReportProp marks the report of an import, by its ID.
@@ -51,6 +55,11 @@ type Held struct {
 	Size int64  `json:"size"`
 	// From is the import that it came with, if any.
 	From ID `json:"from,omitempty"`
+	// Dated says that its name, a person or an import gave it a date; Starred that it has a star, or had one from an import.
+	Dated     bool     `json:"dated,omitempty"`
+	Starred   bool     `json:"starred,omitempty"`
+	Captioned bool     `json:"captioned,omitempty"`
+	Albums    []string `json:"albums,omitempty"`
 }
 
 // Arrival is a file that is to be put among somebody's.
@@ -63,6 +72,7 @@ type Arrival struct {
 	Taken     time.Time `json:"taken,omitzero"`
 	Favourite bool      `json:"favourite,omitempty"`
 	Albums    []string  `json:"albums,omitempty"`
+	Caption   string    `json:"caption,omitempty"`
 	Folder    string    `json:"folder,omitempty"`
 	// Shared says that the box has the bytes already, so that they need no room.
 	Shared bool `json:"shared,omitempty"`
@@ -78,6 +88,8 @@ type Store interface {
 	Room(ctx context.Context) (int64, error)
 	// Put stores a file, in the place of nothing; space.ErrFull when it would take the last room.
 	Put(ctx context.Context, a Arrival, content io.Reader) error
+	// Complete gives the file at a.Path what it lacks of date, star, albums and caption. One that is gone, or has another size, is passed over.
+	Complete(ctx context.Context, a Arrival) error
 	// Report keeps the report of an import, in the place of an earlier one, and returns its path.
 	Report(ctx context.Context, id ID, name, text string) (string, error)
 }
@@ -140,7 +152,24 @@ type Tally struct {
 	Unread  int `json:"unread"`
 	Left    int `json:"left"`
 	Undated int `json:"undated"`
+	// Gains counts those that are here and are still to get something from their notes, Gained those that got it.
+	Gains  int `json:"gains,omitempty"`
+	Gained int `json:"gained,omitempty"`
+	// Described counts those that have an album or a caption.
+	Described int `json:"described,omitempty"`
+	// Missing counts the parts of an export that the numbers of the others show to be missing; MissingNames has the first numbers.
+	Missing      int    `json:"missing,omitempty"`
+	MissingNames string `json:"missingNames,omitempty"`
+	// NoNote counts the photos of a Takeout without a note, NoPhoto its notes without a photo: only they tell of a missing last part.
+	NoNote  int `json:"noNote,omitempty"`
+	NoPhoto int `json:"noPhoto,omitempty"`
 }
+
+// Partial reports whether a part of the export is missing, or seems to be.
+func (t Tally) Partial() bool { return t.Missing+t.NoNote+t.NoPhoto > 0 }
+
+// Work reports whether Copy would change anything.
+func (t Tally) Work() bool { return t.Waits+t.Gains > 0 }
 
 // Miss is something that is not brought in.
 type Miss struct {

@@ -97,6 +97,7 @@ func (it *item) absorb(twin *item) {
 		it.when, it.said = twin.when, !twin.when.IsZero()
 	}
 	it.note.Favourite = it.note.Favourite || twin.note.Favourite
+	it.note.Caption, it.note.Lost = cmp.Or(it.note.Caption, twin.note.Caption), it.note.Lost && twin.note.Lost
 	albums := slices.Concat(it.note.Albums, twin.note.Albums)
 	slices.Sort(albums)
 	it.note.Albums = slices.Compact(albums)
@@ -121,6 +122,7 @@ func (l *look) findHere(ctx context.Context, held map[int64][]Held) error {
 			if it.at, it.state = h.Path, here; h.From == l.Tally.ID {
 				it.state = came
 			}
+			it.held, it.gains = &h, len(h.lacks(it.addition())) > 0
 		}
 	}
 	return nil

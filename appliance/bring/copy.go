@@ -28,12 +28,15 @@ func (p *Plan) Copy(ctx context.Context, cfg Config) error {
 	group, going := errgroup.WithContext(ctx)
 	group.SetLimit(copiers)
 	for _, it := range p.items {
-		if it.state != waits {
+		if it.state != waits && !it.gains {
 			continue
 		}
 		group.Go(func() error {
 			if going.Err() != nil {
 				return nil
+			}
+			if it.gains {
+				return c.complete(ctx, it)
 			}
 			return c.one(ctx, it) // what is under way ends, whatever becomes of the others
 		})
@@ -84,14 +87,21 @@ func (c *copying) one(ctx context.Context, it *item) error {
 // Bounds of what is kept with a photo.
 const maxAlbums, maxTitle, maxFolder = 40, 200, 1000
 
-func (c *copying) arrival(it *item) Arrival {
-	a := Arrival{Path: it.at, Size: it.Size, ModTime: it.ModTime, From: c.Tally.ID, Favourite: it.note.Favourite, Shared: c.shares(it)}
+// noted returns the item with what only the export tells of it.
+func (it *item) noted() Arrival {
+	a := Arrival{Path: it.at, Size: it.Size, Favourite: it.note.Favourite, Caption: it.note.Caption}
 	for _, title := range it.note.Albums[:min(len(it.note.Albums), maxAlbums)] {
 		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxTitle)], ""))
 	}
 	if it.said {
 		a.Taken = it.when
 	}
+	return a
+}
+
+func (c *copying) arrival(it *item) Arrival {
+	a := it.noted()
+	a.ModTime, a.From, a.Shared = it.ModTime, c.Tally.ID, c.shares(it)
 	if w := it.when; !w.IsZero() && (it.Zip() != "" || !it.note.Taken.IsZero()) { // in an export the time is that of the packing
 		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
 	}

@@ -3,7 +3,6 @@ package bring
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"io"
 	"math"
@@ -11,7 +10,6 @@ import (
 	"sync"
 
 	"redhen/appliance/kind"
-	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/manifest"
@@ -43,7 +41,7 @@ func (f *Files) Held(ctx context.Context, each func(Held)) error {
 	return f.walk(ctx, "/", func(i space.Info) {
 		id, _ := brought(i)
 		if class, _ := classOf(i.Name); class != kind.Other || id != "" {
-			each(Held{i.Path, i.Size, id})
+			each(heldOf(i))
 		}
 	})
 }
@@ -164,16 +162,8 @@ func (f *Files) folder(ctx context.Context, dir string) (string, error) {
 }
 
 func (a Arrival) props(c manifest.Content) map[string][]byte {
-	props := map[string][]byte{Prop: []byte(string(a.From) + " " + sumOf(c.Print()))}
-	if !a.Taken.IsZero() {
-		props[taken.Prop] = taken.Format(a.Taken)
-	}
-	if a.Favourite {
-		props[favouriteProp] = []byte(favourite)
-	}
-	if len(a.Albums) > 0 {
-		props[AlbumsProp], _ = json.Marshal(a.Albums) // texts always can be
-	}
+	props := Held{}.lacks(a)
+	props[Prop] = []byte(string(a.From) + " " + sumOf(c.Print()))
 	if a.Folder != "" {
 		props[FolderProp] = []byte(a.Folder)
 	}

@@ -27,7 +27,7 @@ type Plan struct {
 	UnreadNames, LeftNames []Miss
 	// Content follows from the names and sizes of the photos in the source.
 	Content ID
-	// Zips are those in the source that have photos.
+	// Zips are those in the source that have photos, and the parts of a Takeout that have their notes.
 	Zips []string
 
 	items  []*item // the newest first
@@ -44,6 +44,7 @@ type item struct {
 	film bool
 	when time.Time // the clock on the wall, as UTC; zero: not known
 	said bool      // neither bytes nor name tell when
+	own  bool      // they tell a date, if not the one that counts
 	far  bool      // its date may stand further in than was looked
 	note notes.Note
 
@@ -51,6 +52,8 @@ type item struct {
 	mates []*item        // of its moment, itself among them; nil when it is alone
 	at    string         // where it is, or is to be
 	state state
+	held  *Held // what is known of it where it is here
+	gains bool  // it is here, and lacks something that its note has
 }
 
 type state uint8
@@ -86,34 +89,39 @@ func Look(ctx context.Context, cfg Config) (*Plan, error) {
 type look struct {
 	Config
 	*Plan
-	book notes.Book
+	book  notes.Book
+	parts numbering
 }
 
 func (l *look) walk(ctx context.Context) error {
 	if err := pile.Walk(ctx, l.Source, l.Names, pile.Visitor{File: l.file, Miss: l.missed}); err != nil {
 		return err
 	}
+	l.Missing, l.MissingNames = l.parts.gaps()
 	sum := sha256.New()
 	for _, it := range l.items {
 		fmt.Fprintf(sum, "%q %d\n", it.Name(), it.Size)
-		if zip := it.Zip(); zip != "" && (len(l.Zips) == 0 || l.Zips[len(l.Zips)-1] != zip) {
-			l.Zips = append(l.Zips, zip)
-		}
 	}
 	l.Content = ID(hex.EncodeToString(sum.Sum(nil)[:8]))
 	l.Tally.ID = cmp.Or(l.Config.ID, l.Content)
 	return nil
 }
 
-func (l *look) missed(name string, why error) error { return l.miss(l.Config, name, why) }
+func (l *look) missed(name string, why error) error {
+	l.parts.see(name) // a damaged part is not a missing one
+	return l.miss(l.Config, name, why)
+}
 
 // file looks into a file as far as its name makes that worth it.
 func (l *look) file(f pile.File, open func() (*pile.Reader, error)) error {
 	l.Seen++
 	l.Tell(l.Tally)
+	l.parts.see(cmp.Or(f.Zip(), f.Path))
 	class, sure := classOf(f.Name())
 	isNote := notes.MayBe(f.Name()) && f.Size <= notes.MaxSize
 	switch {
+	case notes.IsIndex(f.Path):
+		return nil
 	case class == kind.Other && (sure && !isNote || f.Size == 0):
 		return l.missed(f.Path, errNoPhoto)
 	case f.Size == 0:
@@ -133,6 +141,9 @@ func (l *look) file(f pile.File, open func() (*pile.Reader, error)) error {
 	}
 	if err != nil {
 		return l.missed(f.Path, err)
+	}
+	if zip := f.Zip(); zip != "" && (!isNote || googlePart.MatchString(path.Base(zip))) && (len(l.Zips) == 0 || l.Zips[len(l.Zips)-1] != zip) {
+		l.Zips = append(l.Zips, zip)
 	}
 	return nil
 }
@@ -210,7 +221,11 @@ func (l *look) readNotes(ctx context.Context) error {
 		if err := l.drop(it, err); err != nil {
 			return err
 		}
+		it.own = !it.when.IsZero()
 		it.heed(l.Zone)
+	}
+	if l.Unread == 0 { // else their photos may be among those
+		l.NoPhoto = l.book.Unasked()
 	}
 	l.book = notes.Book{}
 	l.sweep()
@@ -263,13 +278,10 @@ func (p *Plan) count() {
 		} else {
 			p.Photos++
 		}
-		if it.when.IsZero() {
-			p.Undated++
-		} else if year := it.when.Year(); p.First == 0 {
-			p.First, p.Last = year, year
-		} else {
-			p.First, p.Last = min(p.First, year), max(p.Last, year)
+		if year := it.when.Year(); !it.when.IsZero() {
+			p.First, p.Last = min(cmp.Or(p.First, year), year), max(p.Last, year)
 		}
+		p.countNote(it)
 		switch it.state {
 		case here:
 			p.Here++
@@ -280,6 +292,23 @@ func (p *Plan) count() {
 		}
 	}
 }
+
+func (p *Plan) countNote(it *item) {
+	if it.undated() {
+		p.Undated++
+	}
+	if it.gains {
+		p.Gains++
+	}
+	if it.note.Lost {
+		p.NoNote++
+	}
+	if len(it.note.Albums) > 0 || it.note.Caption != "" {
+		p.Described++
+	}
+}
+
+func (it *item) undated() bool { return it.when.IsZero() && (it.held == nil || !it.held.Dated) }
 
 // measure finds out how much room is lacking.
 func (p *Plan) measure(ctx context.Context, cfg Config) error {

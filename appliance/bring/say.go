@@ -58,7 +58,8 @@ func sayAll(w *words.Words, all ...counted) (lines []string) {
 
 // Before says what else somebody should know who is asked whether to bring them in.
 func (t Tally) Before(w *words.Words) []string {
-	lines := sayAll(w, counted{"bring.here", t.Here + t.Came}, counted{"bring.twice", t.Twice}, counted{"bring.unread", t.Unread}, counted{"bring.left", t.Left})
+	lines := append(t.sayPartial(w), sayAll(w, counted{"bring.here", t.Here + t.Came}, counted{"bring.gains", t.Gains}, counted{"bring.twice", t.Twice},
+		counted{"bring.unread", t.Unread}, counted{"bring.undated", t.Undated}, counted{"bring.left", t.Left})...)
 	switch {
 	case t.Lacks > 0:
 		return append(lines, w.Say("bring.room.lacks", "bytes", w.Bytes(t.Lacks)))
@@ -70,8 +71,24 @@ func (t Tally) Before(w *words.Words) []string {
 
 // After says what became of all.
 func (t Tally) After(w *words.Words) []string {
-	return sayAll(w, counted{"bring.came", t.Came}, counted{"bring.were-here", t.Here}, counted{"bring.twice", t.Twice}, counted{"bring.waits", t.Waits},
-		counted{"bring.unread", t.Unread}, counted{"bring.undated", t.Undated}, counted{"bring.left", t.Left})
+	return append(t.sayPartial(w), sayAll(w, counted{"bring.came", t.Came}, counted{"bring.were-here", t.Here}, counted{"bring.gained", t.Gained},
+		counted{"bring.twice", t.Twice}, counted{"bring.waits", t.Waits}, counted{"bring.unread", t.Unread}, counted{"bring.undated", t.Undated},
+		counted{"bring.described", t.Described}, counted{"bring.left", t.Left})...)
+}
+
+// sayPartial says what is missing of an export, and what to do.
+func (t Tally) sayPartial(w *words.Words) (lines []string) {
+	if t.Missing > 0 {
+		lines = append(lines, w.Say("bring.missing", "n", t.Missing, "parts", t.MissingNames))
+	}
+	lines = append(lines, sayAll(w, counted{"bring.no-note", t.NoNote}, counted{"bring.no-photo", t.NoPhoto})...)
+	switch {
+	case t.Missing > 0:
+		return append(lines, w.Say("bring.missing.do"))
+	case t.Partial():
+		return append(lines, w.Say("bring.missing.maybe")+" "+w.Say("bring.missing.do"))
+	}
+	return nil
 }
 
 // Far says how much has come.
@@ -94,10 +111,13 @@ func Safe(r status.Report, space string) bool {
 	return ok && sp.Known && len(sp.Houses) >= 2 && sp.Waiting == 0 && sp.Moving == 0 && !sp.Apart
 }
 
+// Alone reports whether the circle has no second house, by a report.
+func Alone(r status.Report) bool { return len(r.Houses) < 2 }
+
 // Erasing says whether the source may be erased; safe says that a second house has all that came.
 func (t Tally) Erasing(w *words.Words, safe bool) string {
 	switch {
-	case t.Unread > 0 || t.Waits > 0:
+	case t.Unread > 0 || t.Work() || t.Partial():
 		return w.Say("bring.erase.lacks")
 	case !safe:
 		return w.Say("bring.erase.not-yet")
@@ -123,7 +143,7 @@ func (p *Plan) Report(ctx context.Context, store Store, w *words.Words, title st
 		}
 	}
 	section("bring.report.unread", sayMisses(w, p.UnreadNames), p.Unread)
-	section("bring.report.undated", p.paths(func(it *item) bool { return it.when.IsZero() }), p.Undated)
+	section("bring.report.undated", p.paths((*item).undated), p.Undated)
 	section("bring.report.left", sayMisses(w, p.LeftNames), p.Left)
 	section("bring.report.here", p.paths(func(it *item) bool { return it.state == here }), p.Here)
 	section("bring.report.came", p.paths(func(it *item) bool { return it.state == came }), p.Came)

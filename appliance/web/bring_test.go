@@ -115,3 +115,26 @@ func TestAPluggedInDiskIsTheKeepersUnlessLent(t *testing.T) {
 	friend.post(at+"/yes", "id", id)
 	bringShows(t, friend, at, "All that could be read is here.", "You may unplug the disk.", "not everything could be brought in")
 }
+
+func TestATakeoutThatLacksAPartSaysSoAndKeepsItsZips(t *testing.T) {
+	const at, part, photo = "/photos/bring", "/takeout-20260304T120000Z-", "Takeout/Google Photos/Photos from 2014/a.jpg"
+	w, b := bringing(t)
+	ada, _ := w.Account("ada")
+	files, _ := w.Space(t.Context(), ada.ID, "ada")
+	add := func(zip, name string, content []byte, said ...string) {
+		t.Helper()
+		if _, err := files.Put(t.Context(), zip, bytes.NewReader(bringtest.Zip(map[string][]byte{name: content})), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		b.post(at+"/look", "from", zip)
+		b.post(at+"/yes", "id", between(bringShows(t, b, at, said...), `name="id" value="`, `"`))
+	}
+	add(part+"002.zip", photo, bringtest.Photo(1, 100, time.Time{}), "Part 001 of the export is missing.", "One does not say when")
+	page := bringShows(t, b, at, "but something is missing", "Part 001", "no second house yet")
+	b.post(at + "/zips")
+	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "A second house gets") {
+		t.Fatalf("the zip: %v; the page:\n%s", err, between(page, "<main", "</main>"))
+	}
+	add(part+"001.zip", photo+".json", bringtest.Note("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)), "One of them gets the date")
+	bringShows(t, b, at, "All your photos are here.", "One got the date", "The 2 zips")
+}

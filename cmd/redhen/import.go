@@ -145,7 +145,7 @@ func (i *importer) ask(plan *bring.Plan) error {
 		return &api.Error{Code: "import", Sentence: said + i.unread(plan)}
 	}
 	fmt.Fprintln(i.err, said)
-	if i.yes || plan.Waits == 0 {
+	if i.yes || !plan.Work() {
 		return nil
 	}
 	fmt.Fprintf(i.err, "Bring them in for %s? Type yes: ", i.space)
@@ -206,7 +206,11 @@ func (i *importer) end(ctx context.Context, plan *bring.Plan, report string) err
 	if plan.Unread > 0 {
 		return &api.Error{Code: "import", Sentence: said + i.unread(plan)}
 	}
-	if !safe {
+	switch {
+	case safe || plan.Partial():
+	case err == nil && bring.Alone(r):
+		said += " " + i.w.Say("bring.step.alone")
+	default:
 		said += " redhen status says when."
 	}
 	return i.show(struct {

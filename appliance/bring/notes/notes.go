@@ -13,6 +13,9 @@ import (
 // MaxSize bounds a file of notes, in bytes.
 const MaxSize = 8 << 20
 
+// MaxCaption bounds a caption, in bytes; a longer one is cut.
+const MaxCaption = 2000
+
 // Note is what an export says of a photo.
 type Note struct {
 	// Taken is an instant; zero when it is not said.
@@ -23,6 +26,10 @@ type Note struct {
 	Favourite, Removed bool
 	// Albums are their titles.
 	Albums []string
+	// Caption is what somebody wrote below it, at most MaxCaption bytes.
+	Caption string
+	// Lost says that it lies where Google gives each photo a note, and none was found.
+	Lost bool
 }
 
 // Book has the notes of an export, whichever part they came from. The zero Book is empty.
@@ -51,8 +58,25 @@ func (b *Book) Of(file string) Note {
 	if n, ok := b.takeout.of(file); ok {
 		return n
 	}
-	return b.icloud.of(file)
+	n := b.icloud.of(file)
+	n.Lost = ofGoogle.MatchString(file)
+	return n
 }
+
+// Unasked counts the notes of a Takeout that Of has found for no photo.
+func (b *Book) Unasked() (n int) {
+	for _, f := range b.takeout {
+		for _, asked := range f.asked {
+			if !*asked {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// IsIndex reports whether the file at a path is the page on which a Takeout lists what it has.
+func IsIndex(file string) bool { return index.MatchString(file) }
 
 // folded is a name as it is compared: Macs take accents apart, and what Windows or a
 // shell would stumble over is an underscore in the names of a Takeout.

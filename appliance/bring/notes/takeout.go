@@ -31,6 +31,7 @@ type folder struct {
 	album  string
 	cards  []card
 	sorted bool
+	asked  map[name]*bool // by title: a part that is there twice has the same notes
 }
 
 // card is the note of one photo.
@@ -39,6 +40,8 @@ type card struct {
 	where                       string // the folder of its file
 	taken                       int64  // Unix seconds
 	guessed, favourite, removed bool
+	caption                     string
+	asked                       *bool
 }
 
 // name is that of a photo, folded and in parts.
@@ -64,6 +67,7 @@ func (s *stamp) seconds() int64 {
 
 type googleJSON struct {
 	Title     string `json:"title"`
+	Caption   string `json:"description"`
 	Taken     *stamp `json:"photoTakenTime"`
 	Uploaded  *stamp `json:"creationTime"`
 	Favourite bool   `json:"favorited"`
@@ -76,13 +80,16 @@ type googleJSON struct {
 
 var (
 	yearFolder = regexp.MustCompile(`^(Photos (from|de)|Fotos (von|aus|de|del|fra)|Foto (da|del|dal)|Foto.s (uit|van)|Foton från|Zdjęcia z) \d{4}$`)
+	ofGoogle   = regexp.MustCompile(`(^|/)Google[ \x{a0}_](Ph|F)oto[^/]{0,4}/`)
+	index      = regexp.MustCompile(`(^|/)Takeout/(?i:archiv)[^/]*\.html$`)
+	albumFile  = regexp.MustCompile(`(?i)/metadat(a|en)(\(\d+\))?\.json$`)
 	numbered   = regexp.MustCompile(`^(.*)\((\d{1,6})\)$`)
 )
 
 func (t *takeout) read(file string, content []byte) bool {
 	var j googleJSON
 	if json.Unmarshal(content, &j) != nil && json.Unmarshal([]byte(coding.Of(content).Read(content)), &j) != nil {
-		return false
+		return ofGoogle.MatchString(file) && json.Valid(content)
 	}
 	if j.Album != nil {
 		j = *j.Album
@@ -90,8 +97,8 @@ func (t *takeout) read(file string, content []byte) bool {
 	switch {
 	case j.Taken != nil:
 		t.folder(file).add(file, j)
-	case j.Date == nil && j.Access == nil:
-		return false
+	case j.Date == nil && j.Access == nil && !(albumFile.MatchString(file) && ofGoogle.MatchString(file)):
+		return ofGoogle.MatchString(file) // its own lists, as of prints and memories
 	case !yearFolder.MatchString(j.Title) && len(j.Title) <= 1000:
 		t.folder(file).album = j.Title
 	}
@@ -106,7 +113,7 @@ func (t *takeout) folder(file string) *folder {
 	}
 	key := folderOf(file)
 	if (*t)[key] == nil {
-		(*t)[key] = &folder{}
+		(*t)[key] = &folder{asked: map[name]*bool{}}
 	}
 	return (*t)[key]
 }
@@ -124,6 +131,10 @@ func (f *folder) add(file string, j googleJSON) {
 	if own != c.stem {
 		own, c.number = unnumbered(own)
 	}
+	if f.asked[c.name] == nil {
+		f.asked[c.name] = new(bool)
+	}
+	c.asked, c.caption = f.asked[c.name], strings.Clone(strings.ToValidUTF8(j.Caption[:min(len(j.Caption), MaxCaption)], ""))
 	f.cards, f.sorted = append(f.cards, c), false
 	if ending := path.Ext(own); strings.HasPrefix(".supplemental-metadata", ending) {
 		own = strings.TrimSuffix(own, ending)
@@ -157,12 +168,13 @@ func (t takeout) of(file string) (Note, bool) {
 	if f == nil || len(f.cards) == 0 {
 		return Note{}, false
 	}
-	var n Note
+	n := Note{Lost: ofGoogle.MatchString(file)}
 	if f.album != "" {
 		n.Albums = []string{f.album}
 	}
 	if c, ok := f.find(file); ok {
 		n.Guessed, n.Favourite, n.Removed = c.guessed, c.favourite, c.removed
+		n.Caption, n.Lost, *c.asked = c.caption, false, true
 		if c.taken != 0 {
 			n.Taken = time.Unix(c.taken, 0)
 		}

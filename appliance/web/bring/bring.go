@@ -144,10 +144,10 @@ func (p *Pages) stop(q *page.Request) error {
 	return onward(q, true, "")
 }
 
-// zipsOf returns the zips of a job that are still as they were, once all their photos are here.
+// zipsOf returns the zips of a job that are still as they were, once all their photos are here and no part is missing.
 func (p *Pages) zipsOf(q *page.Request, job porter.Job) (zips []space.Info) {
 	files, err := p.files(q)
-	if err != nil || job.Stage != porter.Done || job.Tally.Unread > 0 {
+	if err != nil || job.Stage != porter.Done || job.Tally.Unread > 0 || job.Tally.Partial() {
 		return nil
 	}
 	for at, tag := range job.Zips {

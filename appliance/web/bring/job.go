@@ -48,6 +48,9 @@ func (p *Pages) view(q *page.Request, job porter.Job) view {
 		v.Head, v.Lines, v.Missed = t.Found(w), t.Before(w), missed(q, job)
 	case porter.Copying, porter.Full, porter.Gone, porter.Paused:
 		v.underWay(q)
+		if r, err := p.Status.Report(q.R.Context()); err == nil && bring.Alone(r) {
+			v.Steps[1] = step{Text: q.Say("bring.step.alone")}
+		}
 	case porter.Stopped:
 		v.Head, v.Lead, v.Lines = q.Say("bring.stopped"), t.Far(w), []string{q.Say("bring.stopped.text")}
 	case porter.Done:
@@ -117,6 +120,8 @@ func (p *Pages) done(q *page.Request, v *view) {
 	v.Head, v.Lines, v.Missed = q.Say("bring.done"), v.Tally.After(q.Words), missed(q, v.Job)
 	if v.Tally.Unread > 0 {
 		v.Head = q.Say("bring.done.but")
+	} else if v.Tally.Partial() {
+		v.Head = q.Say("bring.done.part")
 	}
 	if v.Report != "" {
 		v.ReportLink = fileLink(q, v.Report)
@@ -129,6 +134,8 @@ func (p *Pages) done(q *page.Request, v *view) {
 	safe := err == nil && bring.Safe(r, q.Who.Name)
 	if safe {
 		second = step{State: "done", Text: q.Say("bring.step.second.done")}
+	} else if err == nil && bring.Alone(r) {
+		second = step{Text: q.Say("bring.step.alone")}
 	} else if err == nil {
 		second.More = meanwhile(r.Mine(q.Words, q.Who.Name, q.IsKeeper()))
 	}

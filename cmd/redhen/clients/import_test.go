@@ -113,6 +113,25 @@ func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
 	}
 }
 
+func TestTheCommandNamesAMissingPartAndLaterGivesItsDates(t *testing.T) {
+	long(t)
+	t.Parallel()
+	const photo = "Takeout/Google Photos/Photos from 2014/a.jpg"
+	dir, c := t.TempDir(), newCircle(t, 1)
+	add := func(part, name string, content []byte) {
+		if err := os.WriteFile(filepath.Join(dir, "takeout-20260304T120000Z-"+part+".zip"), bringtest.Zip(map[string][]byte{name: content}), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	add("002", photo, bringtest.Photo(1, 100, time.Time{}))
+	c.importSays("Part 001 of the export is missing.", 0, "yes\n", dir)
+	add("001", photo+".json", bringtest.Note("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)))
+	c.importSays("One got the date", 0, "yes\n", dir)
+	if said := c.importSays("no second house yet", 0, "", dir); strings.Contains(said, "the date") {
+		t.Errorf("the date was not kept:\n%s", said)
+	}
+}
+
 // TestTheMemoryOfAnImport adds up what the box and its children have in memory, and fails above 512 MB.
 func TestTheMemoryOfAnImport(t *testing.T) {
 	if *manyHEIC == 0 {
