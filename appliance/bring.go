@@ -9,6 +9,7 @@ import (
 	webbring "redhen/appliance/web/bring"
 	"redhen/board/disk"
 	"redhen/board/guest"
+	"redhen/board/stick"
 	"redhen/images/flash"
 	"redhen/images/layout"
 	"redhen/provision/statedir"
@@ -35,7 +36,8 @@ func (a *Appliance) openBring() webbring.Config {
 }
 
 // noGuest reports whether a disk is in use, or has the data of a box: its chunks are other people's photos.
+// The look for settings that every new stick gets is no use.
 func (a *Appliance) noGuest(d disk.Disk) bool {
-	_, used := flash.InUse(a.cfg.Machine, d)
-	return used || slices.ContainsFunc(d.Parts, func(p disk.Part) bool { return p.Label == layout.DataLabel })
+	where, used := flash.InUse(a.cfg.Machine, d)
+	return used && where != stick.Dir || slices.ContainsFunc(d.Parts, func(p disk.Part) bool { return p.Label == layout.DataLabel })
 }

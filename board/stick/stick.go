@@ -17,6 +17,9 @@ import (
 // every is how often it is looked for sticks: no udev tells.
 const every = 3 * time.Second
 
+// Dir is where a box mounts a stick for the moment of that look.
+const Dir = "/run/redhen/stick"
+
 // Config says where to look. All but Logger are needed.
 type Config struct {
 	Root   fs.FS              // the machine's /sys, rooted at /

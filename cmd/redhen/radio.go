@@ -17,7 +17,6 @@ const (
 	hostapdProgram    = "/usr/sbin/hostapd"
 	dhcpProgram       = "/gokrazy/dhcp"
 	radioDir          = "/run/redhen/wifi"
-	stickDir          = "/run/redhen/stick"
 )
 
 // radio is what this machine has for Wi-Fi.
@@ -26,7 +25,7 @@ func radio(log *slog.Logger) *appliance.Wifi {
 		return wifi.OpenRadio(wifi.Helper{Program: supplicantProgram, Dir: radioDir}, log)
 	}}
 	w.Sticks = func(ctx context.Context, take func(string)) error {
-		return stick.Watch(ctx, stick.Config{Root: os.DirFS("/"), Take: take, Mount: stick.MountFAT(stickDir), Dir: stickDir, Logger: log})
+		return stick.Watch(ctx, stick.Config{Root: os.DirFS("/"), Take: take, Mount: stick.MountFAT(stick.Dir), Dir: stick.Dir, Logger: log})
 	}
 	if isThere(dhcpProgram) {
 		w.Address = func(iface string) func(context.Context) error { return wifi.Lease(dhcpProgram, iface, log) }
