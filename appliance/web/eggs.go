@@ -18,7 +18,7 @@ type beginning struct {
 	Photos    int
 	Files     bool          // there are others
 	Age       time.Duration // of the account
-	Connected bool          // an app has a password
+	Connected bool          // an app has sent a file
 	Keeper    bool
 	Friend    bool // the circle has a second house
 	Spread    bool // two houses have had all of this person's

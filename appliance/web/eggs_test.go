@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/space"
 	"redhen/appliance/words"
 )
 
@@ -67,17 +68,27 @@ func (b *browser) seesThings(t *testing.T, wants ...string) string {
 
 func TestFromThreeEggsToTheCard(t *testing.T) {
 	w, b := ada(t)
-	body := b.seesThings(t, "Three eggs to hatch", `href="/photos" data-add`, `href="/connect"`, `href="/invite/box"`)
+	body := b.seesThings(t, "Three eggs to hatch", `href="/photos" data-add`, `href="/photos/bring"`, `href="/connect"`, `href="/invite/box"`)
 	lacks(t, body, "All photos", "/me/card")
 	b.addsPhotos(3, time.Now().AddDate(-4, 0, 0))
 	body = b.seesThings(t, "7 more, and it hatches.", "This week in other years", "All photos")
 	lacks(t, body, "Three eggs to hatch", "Changed last")
+	top, _, _ := strings.Cut(body, "<img")
+	has(t, top, `href="/photos"`, `href="/photos/bring"`)
 	b.addsPhotos(newestPhotos, time.Now().AddDate(0, 0, -30))
 	body = b.seesThings(t, "1 of 3 eggs hatched", `href="/connect"`)
 	if n := strings.Count(between(body, `class="months"`, "All photos"), "<img"); n != newestPhotos {
 		t.Errorf("%d of the newest photos", n)
 	}
 	b.post("/me/devices", "device", "phone")
+	b.seesThings(t, "1 of 3 eggs hatched", `href="/connect"`) // a password alone sends no photo
+	fs, err := w.server.cfg.Spaces.Space(t.Context(), w.idOf("ada"), "ada")
+	if err == nil {
+		_, err = fs.SetProps(t.Context(), "/", map[string][]byte{space.AppProp: []byte("1")}, space.WriteOptions{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	b.seesThings(t, "2 of 3 eggs hatched", `href="/invite/box"`)
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	lacks(t, b.seesThings(t, `action="/me/card"`), "hatch")

@@ -153,7 +153,7 @@ func TestTheCardForTheFridge(t *testing.T) {
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.named.set = &domain.Settings{Domain: "hens.example.org"}
 	body, _ = b.get("/me/card")
-	has(t, body, "<strong>ada</strong>", "join the Wi-Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
+	has(t, body, "<strong>ada</strong>", "join the Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
 		"Oak Street", "Ben &lt;Carter&gt;", "my own box", "After a fire")
 	lacks(t, body, password, "only one house", "mill-lane")
 	if n := strings.Count(body, `class="number"`); n != 1 {

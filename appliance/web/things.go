@@ -58,6 +58,7 @@ func (q *request) things(patience time.Duration) (t things) {
 		t.Files = append(t.Files, q.fileLine(info))
 	}
 	b := q.beginning(t)
+	b.Connected = files.Top.Props[space.AppProp] != nil
 	t.Eggs = b.eggs(q.Words)
 	t.Offer = t.Eggs == nil && b.Friend && files.Top.Props[offeredProp] == nil
 	return t
@@ -76,7 +77,7 @@ func (q *request) lookAtPhotos() lately.Look[gallery.Glance] {
 func (q *request) beginning(t things) beginning {
 	b := beginning{Photos: t.Count, Files: len(t.Files) > 0, Keeper: q.IsKeeper(), Friend: len(q.cfg.Circle.Roster().Houses()) > 1}
 	if own, err := q.cfg.Circle.Account(q.Who.Name); err == nil {
-		b.Age, b.Connected = q.cfg.Now().Sub(timeOf(own.Created)), len(own.Devices) > 0
+		b.Age = q.cfg.Now().Sub(timeOf(own.Created))
 	}
 	if r, ok := q.report(); ok {
 		b.Spread = r.Spread(q.Who.Name)

@@ -23,6 +23,7 @@ type photoBody struct {
 	Under                    string // what is seen until that is here; may be empty
 	Moment                   string // the film of a live photo
 	Plays                    bool   // it is a film that browsers may know
+	Blank                    bool   // there is no picture of it, and there will be none
 	Newer, Older             *neighbour
 }
 
@@ -62,6 +63,7 @@ func (v *view) photo() error {
 		return err
 	}
 	b := v.describe(o.At(i))
+	b.Blank = v.blank(o.At(i))
 	b.Newer, b.Older = v.neighbour(o, i-1), v.neighbour(o, i+1)
 	return v.Show("photo", page.Page{Title: b.Day, Tab: "home", Body: b, Wide: true, Style: "gallery.css"})
 }

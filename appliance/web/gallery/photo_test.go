@@ -178,3 +178,17 @@ func TestNamesStayText(t *testing.T) {
 		t.Errorf("the link leads to %q", shown(body))
 	}
 }
+
+func TestWhatCannotBeShownSaysSo(t *testing.T) {
+	w, b := ada(t)
+	w.put("/broken.jpg", []byte("\x13\x37 these bytes are no picture"))
+	w.put("/good.jpg", shot(1, "2024-07-01"))
+	for _, when := range []string{"before", "after"} {
+		for name, want := range map[string]string{"broken.jpg": `class="sorry blank">This picture cannot be shown`, "good.jpg": `class="sorry blank" hidden>`} {
+			if body, _ := b.get("/photo/ada/" + name); !strings.Contains(body, want) {
+				t.Errorf("%s, %s its print was asked for: no %s", name, when, want)
+			}
+			b.get("/print/ada/" + name)
+		}
+	}
+}

@@ -49,14 +49,28 @@ func (v *view) screen() error {
 
 // shown reports whether the bytes begin as a picture that browsers show.
 func (v *view) shown() bool {
+	k, err := v.kindOfBytes()
+	return err == nil && k.Class == kind.Picture && k.Shown()
+}
+
+// blank reports whether neither a box nor a browser can show a photo. One that was not tried yet
+// is so if its name promises a common picture and its bytes are none.
+func (v *view) blank(ph photos.Photo) bool {
+	if named, _ := kind.OfName(ph.Path); ph.Film || ph.Printed || !ph.None && !named.Shown() {
+		return false
+	}
+	k, err := v.kindOfBytes()
+	return err == nil && (k.Class != kind.Picture || ph.None && !k.Shown())
+}
+
+func (v *view) kindOfBytes() (kind.Kind, error) {
 	file, err := v.fs.Open(v.R.Context(), v.path)
 	if err != nil {
-		return false
+		return kind.Kind{}, err
 	}
 	defer file.Close()
 	head, err := io.ReadAll(io.LimitReader(file, kind.HeadSize))
-	k := kind.Of("", head)
-	return err == nil && k.Class == kind.Picture && k.Shown()
+	return kind.Of("", head), err
 }
 
 // send answers with a picture. A final one is kept by the browser, if its address names a version.

@@ -19,13 +19,15 @@ func (p *phone) connects(base string) {
 		p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
 	}
 	p.visits(base, "connect-calendar", "/connect/calendar", "Add an account")
-	p.fill("device", "laptop")
 	p.tap("Make a password")
-	p.sees("only now", "Thunderbird")
+	p.sees("My calendar", "only now", "Thunderbird")
 	p.look("connect-password")
 	p.visits(base, "connect", "/connect", "Photos from your phone")
 	p.tap("Show the code")
 	p.sees("Let the app scan this code")
+	if !value[bool](p, `document.querySelector("a[href^='nc:']").getBoundingClientRect().bottom < innerHeight / 2`) {
+		p.t.Error("“Open the app” is not in the upper half of a phone's screen")
+	}
 	p.look("connect-code")
 	if code := p.readCode(); !strings.HasPrefix(code, "nc://login/user:anna&password:hen-") || !strings.HasSuffix(code, "&server:"+base) {
 		p.t.Errorf("the code for the app is %q", code)
@@ -64,6 +66,24 @@ func (p *phone) appSends(address string, answer any) {
 	defer res.Body.Close()
 	if err := json.NewDecoder(res.Body).Decode(answer); err != nil {
 		p.t.Fatalf("%s: %v", res.Status, err)
+	}
+}
+
+// appStores sends a file as the app on a phone does.
+func (p *phone) appStores(address, login, password string) {
+	p.t.Helper()
+	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPut, address, strings.NewReader("hens"))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	r.Header.Set("User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.30.0")
+	r.SetBasicAuth(login, password)
+	res, err := http.DefaultClient.Do(r)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if res.Body.Close(); res.StatusCode != http.StatusCreated {
+		p.t.Fatalf("the app's file: %s", res.Status)
 	}
 }
 

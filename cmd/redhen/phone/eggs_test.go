@@ -1,5 +1,7 @@
 package phone
 
+import "strings"
+
 // hatches goes from the eggs that are left to the card for the fridge. The person has photos, and no box.
 func (p *phone) hatches(at *house) {
 	p.t.Helper()
@@ -10,6 +12,11 @@ func (p *phone) hatches(at *house) {
 	p.sees("Photos from your phone")
 	p.tap("Show the code")
 	p.sees("Let the app scan this code")
+	_, rest, _ := strings.Cut(p.readCode(), "&password:")
+	password, _, _ := strings.Cut(rest, "&")
+	p.open(at.URL() + "/")
+	p.sees("2 of 3 eggs hatched")
+	p.appStores(at.URL()+"/remote.php/webdav/First.txt", "clara", password)
 	p.open(at.URL() + "/")
 	p.sees("The card for the fridge", "All photos")
 	p.look("home-offer")

@@ -19,11 +19,13 @@ import (
 // gives it a heart. The long run goes on with some hundred.
 func TestThirtyPhotos(t *testing.T) {
 	p, base := withPhotos(t, false)
+	p.findsNothing(base)
 	if testing.Short() {
 		return
 	}
 	p.choosesSeveral(base)
 	p.scrollsAndComesBack(base)
+	p.opensABrokenOne(base)
 }
 
 // TestThirtyPhotosWithoutScripts is the same in a browser that runs no script.
@@ -51,6 +53,7 @@ func withPhotos(t *testing.T, plain bool) (p *phone, base string) {
 	}
 	p.addsPhotos(takePhotos(t, 30, time.Date(2024, 7, 30, 15, 0, 0, 0, time.UTC), 3*24*time.Hour))
 	p.sees("July 2024", "June 2024", "May 2024")
+	p.sees("Bring in from Google, iCloud or a disk")
 	p.glances("photos")
 	p.rowsAreEven()
 	p.opensOne()
@@ -144,6 +147,29 @@ func (p *phone) opensOne() {
 	}
 	p.tap("Back to the photos")
 	p.comesTo("one photo has a heart", `[...document.querySelectorAll(".shots a:has(.liked) img")].map(img => img.alt) == "Favourite, 24 July 2024, IMG_1002.jpg"`)
+}
+
+// findsNothing: the script of the page runs to its end without photos, too.
+func (p *phone) findsNothing(base string) {
+	p.t.Helper()
+	p.open(base + "/photos?q=summer")
+	p.sees("Nothing is found")
+	if thrown := value[string](p, `import(document.querySelector("script[src*=grid]").src).then(() => "", String)`); thrown != "" {
+		p.t.Errorf("a search without a hit throws %s", thrown)
+	}
+}
+
+// opensABrokenOne: one is no picture at all, the other only begins as one.
+func (p *phone) opensABrokenOne(base string) {
+	p.t.Helper()
+	p.open(base + "/photos")
+	p.addsPhotos([]string{textFile(p.t, "broken.jpg", "no picture"), textFile(p.t, "cut.jpg", "\xff\xd8\xff\xe0 and no more")})
+	for _, name := range []string{"cut", "broken"} {
+		p.open(base + "/photos?q=" + name)
+		p.do("open it", chromedp.Click(".shots img", chromedp.NodeVisible))
+		p.sees("This picture cannot be shown", "Download it")
+	}
+	p.look("photo-broken")
 }
 
 func (p *phone) choosesSeveral(base string) {

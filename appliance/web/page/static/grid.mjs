@@ -5,7 +5,7 @@ import { put, take } from "./visit.mjs";
 
 const months = document.querySelector(".months");
 const years = document.querySelector(".when > ul");
-const tiles = () => [...months.querySelectorAll("li")];
+const tiles = () => [...months?.querySelectorAll("li") ?? []];
 const link = (rel) => document.querySelector(`.onward a[rel=${rel}]`);
 
 // Each photo knows the address of a page that has it.

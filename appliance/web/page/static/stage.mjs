@@ -25,10 +25,17 @@ const playMoment = (aloud) => {
   video.play().then(() => video.videoWidth, () => 0).then((width) => { sorry.hidden = !aloud || width > 0; });
 };
 
+const onBroken = (img, fn) => {
+  if (img.complete && !img.naturalWidth) fn();
+  else img.onerror = fn;
+};
+
 // prepare fetches the neighbours and lays their pictures beside this one.
 const prepare = () => {
   const stage = main.querySelector(".stage");
   put("seen", { id: stage.dataset.id, back: part(".back").href, moved: stage.dataset.id !== opened });
+  const blank = part(".blank");
+  if (blank) onBroken(part(".view img:last-of-type"), () => { blank.hidden = false; });
   const known = ahead;
   ahead = new Map();
   for (const a of stage.querySelectorAll(".turn")) {
