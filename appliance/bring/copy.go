@@ -25,23 +25,7 @@ func (p *Plan) Copy(ctx context.Context, cfg Config) error {
 	cfg.validate()
 	c := &copying{Config: cfg, Plan: p}
 	p.Lacks, p.wanted = 0, 0
-	group, going := errgroup.WithContext(ctx)
-	group.SetLimit(copiers)
-	for _, it := range p.items {
-		if it.state != waits && !it.gains {
-			continue
-		}
-		group.Go(func() error {
-			if going.Err() != nil {
-				return nil
-			}
-			if it.gains {
-				return c.complete(ctx, it)
-			}
-			return c.one(ctx, it) // what is under way ends, whatever becomes of the others
-		})
-	}
-	err := group.Wait()
+	err := c.all(ctx)
 	if errors.Is(err, space.ErrFull) {
 		err = cmp.Or(p.measure(ctx, cfg), err)
 		p.Lacks = max(p.Lacks, 1)
@@ -57,6 +41,56 @@ type copying struct {
 	Config
 	mu sync.Mutex // guards the Plan
 	*Plan
+}
+
+// all copies in rounds, so that no older file takes the last room from a newer one.
+func (c *copying) all(ctx context.Context) error {
+	for c.Work() {
+		room, err := c.Store.Room(ctx)
+		if err != nil {
+			return err
+		}
+		before := c.Came
+		c.wanted = 0
+		// Files under way count twice for a moment, so a round that got somewhere is followed by another.
+		if err := c.round(ctx, c.fitting(room)); err != nil && (!errors.Is(err, space.ErrFull) || c.Came == before) {
+			return err
+		}
+	}
+	return nil
+}
+
+// fitting returns the newest items with work that fit into the room, and at least one.
+func (c *copying) fitting(room int64) (items []*item) {
+	for _, it := range c.items {
+		if it.state != waits && !it.gains {
+			continue
+		}
+		if it.state == waits && !c.shares(it) {
+			if room -= it.Size; room < 0 && len(items) > 0 {
+				break
+			}
+		}
+		items = append(items, it)
+	}
+	return items
+}
+
+func (c *copying) round(ctx context.Context, items []*item) error {
+	group, going := errgroup.WithContext(ctx)
+	group.SetLimit(copiers)
+	for _, it := range items {
+		group.Go(func() error {
+			switch {
+			case going.Err() != nil:
+				return nil
+			case it.gains:
+				return c.complete(ctx, it)
+			}
+			return c.one(ctx, it) // what is under way ends, whatever becomes of the others
+		})
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
 }
 
 func (c *copying) one(ctx context.Context, it *item) error {
