@@ -87,6 +87,34 @@ func TestATakeoutAmongOnesFilesIsBroughtInAndUndone(t *testing.T) {
 	bringShows(t, b, at+"/undo/"+id, "Remove these photos again?")
 	b.post(at + "/undo/" + id)
 	bringShows(t, b, at, "It is undone.", "30 were removed.")
+	if page, _ := b.get(at); strings.Contains(page, "It is undone.") {
+		t.Error("the page stays on a result that was seen")
+	}
+}
+
+func TestZipsAreUploadedOnThePageAndAnOldResultGivesWay(t *testing.T) {
+	const at = "/photos/bring"
+	w, b := bringing(t)
+	ada, _ := w.Account("ada")
+	files, _ := w.Space(t.Context(), ada.ID, "ada")
+	for _, dir := range []string{"/Calendars", "/Contacts", "/Old"} {
+		if _, err := files.ArriveFolder(t.Context(), dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page := bringShows(t, b, at, `<option value="/Old">`, "Upload zips")
+	if n := strings.Count(page, `<option value="/`); n != 1 {
+		t.Errorf("%d folders are offered", n)
+	}
+	zip := bringtest.Zip(map[string][]byte{"a.jpg": bringtest.Photo(1, 100, bringtest.Packed())})
+	page, _ = b.upload(between(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
+	b.post(at+"/look", "from", between(page, `<button name="from" value="`, `"`))
+	b.post(at+"/yes", "id", between(bringShows(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
+	bringShows(t, b, at, "All your photos are here.")
+	bringShows(t, b, at, "All your photos are here.")
+	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
+	bringShows(t, b, at, "How it went with Rome.zip", "Upload zips")
+	bringShows(t, b, at+"?last", "All your photos are here.")
 }
 
 func TestAPluggedInDiskIsTheKeepersUnlessLent(t *testing.T) {

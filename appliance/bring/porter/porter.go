@@ -92,6 +92,8 @@ type Job struct {
 	Zips   map[string]string `json:"zips,omitempty"`
 	Report string            `json:"report,omitempty"` // its path
 	Undone bring.Undone      `json:"undone,omitzero"`
+	// Seen is when the person was first shown that it is Done or Undone.
+	Seen time.Time `json:"seen,omitzero"`
 
 	// Queued says that somebody else's goes first, Comparing that it is being found out what has come.
 	Queued    bool `json:"-"`
@@ -232,6 +234,17 @@ func (p *Porter) Yes(account ident.AccountID, id bring.ID) bool {
 			return false
 		}
 		j.Stage, j.next = Copying, time.Time{}
+		return true
+	})
+}
+
+// Saw notes that a person was shown how their job ended, unless they were before.
+func (p *Porter) Saw(account ident.AccountID, now time.Time) {
+	p.change(account, func(j *job) bool {
+		if j == nil || j.Stage != Done && j.Stage != Undone || !j.Seen.IsZero() {
+			return false
+		}
+		j.Seen = now
 		return true
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"embed"
 	"errors"
 	"slices"
+	"time"
 
 	"redhen/appliance/bring"
 	"redhen/appliance/bring/porter"
@@ -79,12 +80,20 @@ func frame(q *page.Request, body any) page.Page {
 func (p *Pages) show(q *page.Request) error {
 	from := q.R.URL.Query().Get("from")
 	job, ok := p.Porter.Of(q.Who.Account)
-	if !ok || from != "" && !job.Stage.Busy() {
+	if !ok || from != "" && !job.Stage.Busy() || isOld(job, q.Now()) && !q.R.URL.Query().Has("last") {
 		return p.choose(q, from)
 	}
 	shown := frame(q, p.view(q, job))
 	shown.Live = job.Stage.Busy() || job.Stage == porter.Done
 	return q.Show("bring-job", shown)
+}
+
+// resultLife is how long the page stays on the result of an import after it was seen.
+const resultLife = 10 * time.Minute
+
+// isOld reports whether the end of a job is no news any more.
+func isOld(job porter.Job, now time.Time) bool {
+	return !job.Seen.IsZero() && (job.Stage == porter.Undone || now.Sub(job.Seen) > resultLife)
 }
 
 // onward leads to the page, and says why not if nothing was begun.

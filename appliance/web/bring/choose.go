@@ -9,7 +9,9 @@ import (
 
 	"redhen/appliance/bring"
 	"redhen/appliance/bring/pile"
+	"redhen/appliance/bring/porter"
 	"redhen/appliance/kind"
+	"redhen/appliance/organizer"
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
 	"redhen/raftnode/catalog"
@@ -35,6 +37,7 @@ type past struct {
 
 type choice struct {
 	Meant    *source // by the address
+	Last     string  // the title of the import whose result can still be shown
 	Disks    disks
 	Archives []source
 	Folders  []space.Info
@@ -48,6 +51,9 @@ func (p *Pages) choose(q *page.Request, from string) error {
 		return err
 	}
 	c := choice{Disks: p.disks(q)}
+	if job, _ := p.Porter.Of(q.Who.Account); job.Stage == porter.Done {
+		c.Last = job.Title
+	}
 	if from != "" {
 		s, err := sourceAt(ctx, files, from)
 		if err != nil {
@@ -63,7 +69,8 @@ func (p *Pages) choose(q *page.Request, from string) error {
 	}
 	c.Archives = slices.DeleteFunc(archives, func(s source) bool { return c.Meant != nil && slices.Contains(s.Paths, c.Meant.Paths[0]) })
 	c.Folders = slices.DeleteFunc(top, func(i space.Info) bool {
-		return !i.Dir || strings.EqualFold(i.Path, bring.Top) || strings.HasPrefix(i.Name, ".") || kind.Leftover(i.Name)
+		return !i.Dir || strings.EqualFold(i.Path, bring.Top) || strings.HasPrefix(i.Name, ".") || kind.Leftover(i.Name) ||
+			i.Name == string(organizer.Calendar) || i.Name == string(organizer.Book)
 	})
 	slices.SortFunc(imports, func(a, b bring.Import) int { return b.Report.ModTime.Compare(a.Report.ModTime) })
 	for _, i := range imports {

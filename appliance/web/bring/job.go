@@ -39,6 +39,9 @@ func (p *Pages) liveJob(q *page.Request) error {
 
 func (p *Pages) view(q *page.Request, job porter.Job) view {
 	v := view{Job: job}
+	if job.Stage == porter.Done || job.Stage == porter.Undone {
+		p.Porter.Saw(q.Who.Account, q.Now())
+	}
 	switch w, t := q.Words, job.Tally; job.Stage {
 	case porter.Looking:
 		v.Head, v.Lead = q.Say("bring.looking"), bring.Counted(w, "bring.looked", t.Seen)
