@@ -37,7 +37,7 @@ const (
 )
 
 var mutants = []mutant{
-	{name: "skip the fsync of the log", story: circles, quick: true, does: skip},
+	{name: "skip the fsync of the log", story: two, quick: true, does: skip},
 	{name: "take a box with chunks for new", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: skip},
 	{name: "let a box without records be claimed", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: `return c.Claimed()`},
 	{name: "make a new key beside old data", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: always},
