@@ -195,6 +195,10 @@ func (p *phone) scrollsAndComesBack(base string) {
 	p.t.Helper()
 	p.addsPhotos(takePhotos(p.t, 230, time.Date(2023, 12, 30, 15, 0, 0, 0, time.UTC), 24*time.Hour))
 	p.open(base + "/photos")
+	// The dates of so many are read in the background; until then they stand in this month.
+	for end := time.Now().Add(patience); value[string](p, `document.querySelector(".month").dataset.month`) != "2024-07" && time.Now().Before(end); {
+		p.open(base + "/photos")
+	}
 	p.comesTo("all are there", `(scrollTo(0, 1e6), document.querySelectorAll(".shots li").length == 260)`)
 	const one = `document.querySelector('img[alt*="1 July 2023, IMG_1182"]')`
 	top := value[float64](p, one+`.scrollIntoView({block: "center"}), `+one+`.getBoundingClientRect().top`)
