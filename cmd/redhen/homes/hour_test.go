@@ -152,7 +152,7 @@ func (p *person) goesIn(host string) {
 	p.t.Helper()
 	p.taps("Go in")
 	p.isAt(host)
-	p.sees("Is everything safe?")
+	p.sees("All yours", "Add photos")
 }
 
 // logsIn finds the box of the house where this person is, and logs in there.
@@ -166,7 +166,7 @@ func (p *person) logsIn(login, password, host string) {
 	p.fills("login", login, "password", password)
 	p.looks("login-" + login)
 	p.taps("Log in")
-	p.sees("Is everything safe?")
+	p.sees("All yours", "Add photos")
 }
 
 // accepts opens an invitation at the box of the house where this person is, whoever made it.
