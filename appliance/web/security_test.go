@@ -196,7 +196,7 @@ func TestNoPathLeadsOut(t *testing.T) {
 	for _, path := range []string{
 		"/get/ada/../ben/secret.txt", "/get/ada/..%2fben/secret.txt", "/get/ada/%2e%2e/ben/secret.txt", "/get/ben/secret.txt", "/get/ada/..%5c..%5cben%5csecret.txt",
 		"/get/ada//../../ben/secret.txt", "/get/ada/%00/secret.txt", "/get/..%2f..%2fetc/passwd", "/files/ben", "/zip/ben/", "/zip/ada/..%2fben", "/removed/ben",
-		"/static/..%2f..%2fwords/en.txt", "/live/where/ben/secret.txt", "/live/kept/ben",
+		"/static/..%2f..%2fwords/en/general.txt", "/live/where/ben/secret.txt", "/live/kept/ben",
 	} {
 		for range 3 {
 			res := b.do(httptest.NewRequest("GET", path, nil))

@@ -24,19 +24,19 @@ func TestLanguagesSayEverything(t *testing.T) {
 			own, ok := w.texts[key]
 			switch counted := forms.MatchString(key) && english.texts[forms.ReplaceAllString(key, "")] != ""; {
 			case !ok && !counted:
-				t.Errorf("%s.txt lacks: %s = %s", w.lang, key, text)
+				t.Errorf("%s lacks: %s = %s", w.lang, key, text)
 			case ok && !counted && !slices.Equal(filledIn(own), filledIn(text)):
-				t.Errorf("%s.txt, %s: %q are filled in, not %q", w.lang, key, filledIn(own), filledIn(text))
+				t.Errorf("%s, %s: %q are filled in, not %q", w.lang, key, filledIn(own), filledIn(text))
 			}
 		}
 		for key, text := range w.texts {
 			like, ok := english.texts[forms.ReplaceAllString(key, "")]
 			if _, same := english.texts[key]; !ok && !same {
-				t.Errorf("%s.txt, %s: nobody says this", w.lang, key)
+				t.Errorf("%s, %s: nobody says this", w.lang, key)
 			}
 			for _, name := range filledIn(text) {
 				if !strings.Contains(like+english.texts[key], name) {
-					t.Errorf("%s.txt, %s: nobody fills in %s", w.lang, key, name)
+					t.Errorf("%s, %s: nobody fills in %s", w.lang, key, name)
 				}
 			}
 		}
@@ -64,7 +64,7 @@ func TestLanguagesNameTheButtons(t *testing.T) {
 				}
 				named++
 				if !slices.ContainsFunc(keys[m[1]], func(button string) bool { return strings.Contains(w.texts[key], w.texts[button]) }) {
-					t.Errorf("%s.txt, %s: “%s” is %q there", w.lang, key, m[1], w.texts[keys[m[1]][0]])
+					t.Errorf("%s, %s: “%s” is %q there", w.lang, key, m[1], w.texts[keys[m[1]][0]])
 				}
 			}
 		}
@@ -74,23 +74,19 @@ func TestLanguagesNameTheButtons(t *testing.T) {
 	}
 }
 
-// TestLanguagesHaveNoneOfOurWords: each file lists, after "# Never:", the words that people need not know.
+// TestLanguagesHaveNoneOfOurWords: each language lists, after "# Never:", the words that people need not know.
 func TestLanguagesHaveNoneOfOurWords(t *testing.T) {
 	for _, w := range All() {
-		b, err := files.ReadFile(w.lang + ".txt")
-		if err != nil {
-			t.Fatal(err)
-		}
-		list := never.FindStringSubmatch(string(b))
+		list := never.FindStringSubmatch(lines(w.lang))
 		if list == nil {
-			t.Errorf("%s.txt does not say which words it never has: # Never: WORD, WORD", w.lang)
+			t.Errorf("%s does not say which words it never has: # Never: WORD, WORD", w.lang)
 			continue
 		}
 		// A word, also with an ending; what only begins alike is another: term, terminal.
 		bad := regexp.MustCompile(`(?i)(^|\PL)(` + strings.ReplaceAll(list[1], ", ", "|") + `)(e?s|e?n|ern|er)?($|\PL)`)
 		for _, key := range slices.Sorted(maps.Keys(w.texts)) {
 			if m := bad.FindString(holes.ReplaceAllString(w.texts[key], "")); m != "" {
-				t.Errorf("%s.txt, %s says %q", w.lang, key, m)
+				t.Errorf("%s, %s says %q", w.lang, key, m)
 			}
 		}
 	}

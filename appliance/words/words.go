@@ -1,5 +1,5 @@
-// Package words holds every text that a person reads, by key: one file for each
-// language. One more language is one more file beside en.txt, and nothing else: it is
+// Package words holds every text that a person reads, by key: a folder for each language, with a
+// file for each subject. One more language is one more folder beside en, and nothing else: it is
 // offered as soon as it is there, and tests say what it lacks.
 package words
 
@@ -22,7 +22,7 @@ import (
 	"redhen/provision/alphabet"
 )
 
-//go:embed *.txt
+//go:embed */*.txt
 var files embed.FS
 
 // Words are all texts in one language. They never change; nil is English.
@@ -47,7 +47,7 @@ var all = sync.OnceValue(func() []*Words {
 		panic(err)
 	}
 	for _, f := range names {
-		if lang := strings.TrimSuffix(f.Name(), ".txt"); lang != "en" {
+		if lang := f.Name(); lang != "en" {
 			w := builtIn(lang)
 			w.rest = english
 			list = append(list, w)
@@ -57,15 +57,29 @@ var all = sync.OnceValue(func() []*Words {
 })
 
 func builtIn(lang string) *Words {
-	b, err := files.ReadFile(lang + ".txt")
-	if err != nil {
-		panic(err)
-	}
-	w, err := Parse(lang, string(b))
+	w, err := Parse(lang, lines(lang))
 	if err != nil {
 		panic(err)
 	}
 	return w
+}
+
+// lines are those of all files of a language.
+func lines(lang string) string {
+	subjects, err := files.ReadDir(lang)
+	if err != nil {
+		panic(err)
+	}
+	var all strings.Builder
+	for _, f := range subjects {
+		b, err := files.ReadFile(lang + "/" + f.Name())
+		if err != nil {
+			panic(err)
+		}
+		all.Write(b)
+		all.WriteByte('\n')
+	}
+	return all.String()
 }
 
 // Parse reads lines of "key = text"; # begins a comment. lang is the language's code,
