@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/album"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/trash"
@@ -22,26 +23,51 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// spaces finds the spaces of people for the doors: an account sees what it owns.
+// spaces finds the spaces of people for the doors: an account sees its own, and the albums that
+// it has a right in.
 type spaces struct {
-	node *raftnode.Node
-	room func() (int64, error) // what is free on the disk here
+	node   *raftnode.Node
+	box    ident.BoxID
+	chunks *chunk.Store
+	room   func() (int64, error) // what is free on the disk here
 }
 
-func (a *Appliance) spaces() spaces { return spaces{a.node, room(a.cfg.Dir)} }
+func (a *Appliance) spaces() spaces { return spaces{a.node, a.id, a.chunks, room(a.cfg.Dir)} }
+
+// Albums returns the albums and shared folders of the circle.
+func (a *Appliance) Albums() album.Albums { return a.spaces().albums() }
+
+func (s spaces) albums() album.Albums { return album.Albums{Circle: s.node, Whole: s.whole} }
 
 func (a *Appliance) trash() trash.Trash {
-	open := func(sp directory.Space) trash.Store { return store{Space: a.node.Space(sp.ID)} }
+	open := func(sp directory.Space) trash.Store {
+		whole := store{Space: a.node.Space(sp.ID)}
+		if sp.Name == directory.AlbumName(sp.ID) {
+			return weighed{album.Files(whole), whole}
+		}
+		return whole
+	}
 	return trash.Trash{Circle: a.node, Open: open, Now: a.now}
 }
 
-// Names returns the names of the spaces that an account may see.
+// weighed is the files of an album, for the trash.
+type weighed struct {
+	space.Store
+	whole store
+}
+
+// Weigh says what ends with removed files.
+func (w weighed) Weigh(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Print, int64, error) {
+	return w.whole.Weigh(ctx, nodes)
+}
+
+// Names returns the name of the space that has an account's own files. Albums have names by
+// chance, and are listed by Albums.
 func (s spaces) Names(_ context.Context, account ident.AccountID) (names []string, err error) {
 	err = s.node.Directory(func(v directory.View) error {
-		for _, sp := range v.Spaces() {
-			if sp.Owner == account {
-				names = append(names, sp.Name)
-			}
+		acc, _ := v.Account(account)
+		if sp, ok := v.Space(acc.Space); ok {
+			names = append(names, sp.Name)
 		}
 		return nil
 	})
@@ -50,22 +76,54 @@ func (s spaces) Names(_ context.Context, account ident.AccountID) (names []strin
 
 // Space returns an account's view of a space, space.ErrNotFound when it may not see one of that name.
 func (s spaces) Space(_ context.Context, account ident.AccountID, name string) (*space.FS, error) {
-	return s.view(name, func(sp directory.Space) bool { return sp.Owner == account })
+	return s.view(byName(name), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
 }
 
-// view returns the view of a space that its owner has, space.ErrNotFound when there is none that may be seen.
-func (s spaces) view(name string, may func(directory.Space) bool) (fs *space.FS, err error) {
+// As is Space by the ID: for whoever acts in an account's name, as the guests of a link do.
+func (s spaces) As(account ident.AccountID, id ident.ShardID) (*space.FS, error) {
+	return s.view(byID(id), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
+}
+
+// Shown returns a view of a space that only reads, and is nobody's.
+func (s spaces) Shown(id ident.ShardID) (*space.FS, error) {
+	return s.view(byID(id), func(directory.Space) (ident.AccountID, directory.Right) { return "", directory.Look })
+}
+
+type finder func(directory.View) (directory.Space, bool)
+
+func byName(name string) finder {
+	return func(v directory.View) (directory.Space, bool) { return v.SpaceByName(name) }
+}
+
+func byID(id ident.ShardID) finder {
+	return func(v directory.View) (directory.Space, bool) { return v.Space(id) }
+}
+
+// view returns the view that somebody has of a space, space.ErrNotFound when it has ended or they have no right in it.
+func (s spaces) view(find finder, as func(directory.Space) (ident.AccountID, directory.Right)) (fs *space.FS, err error) {
 	err = s.node.Directory(func(v directory.View) error {
-		sp, ok := v.SpaceByName(name)
-		if !ok || !may(sp) {
+		sp, ok := find(v)
+		who, may := as(sp)
+		switch {
+		case !ok || may == directory.Nothing || sp.Ended != 0:
 			return space.ErrNotFound
+		case v.IsAlbum(sp):
+			fs = s.albums().Guarded(sp, who, may)
+		default:
+			cfg := s.whole(sp, who)
+			cfg.ReadOnly = may < directory.Care
+			fs = space.New(cfg)
 		}
-		files := s.node.Space(sp.ID)
-		st := store{files, sp.Owner}
-		fs = space.New(space.Config{Store: st, Fits: st.fits, Account: sp.Owner, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)})
 		return nil
 	})
 	return fs, err
+}
+
+// whole describes a view of all that is in a space, with every right.
+func (s spaces) whole(sp directory.Space, who ident.AccountID) space.Config {
+	files := s.node.Space(sp.ID)
+	st := heldStore{store{files, who}, s}
+	return space.Config{Store: st, Fits: st.fits, Account: who, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)}
 }
 
 // usage returns what counts the room of a space. Every byte is written here first, so there
@@ -100,7 +158,30 @@ func (s spaces) All() (list []directory.Space, err error) {
 
 // OwnersView returns the view of a space that its owner has.
 func (s spaces) OwnersView(name string) (*space.FS, error) {
-	return s.view(name, func(directory.Space) bool { return true })
+	return s.view(byName(name), func(sp directory.Space) (ident.AccountID, directory.Right) { return sp.Owner, directory.Care })
+}
+
+// heldStore is a store that knows which bytes lie at this box.
+type heldStore struct {
+	store
+	spaces spaces
+}
+
+var _ space.Holder = heldStore{}
+
+// Holds reports whether this box keeps a copy of the space, and has every chunk of a content of it.
+// Without a copy, chunks that are here may be garbage, and about to go.
+func (s heldStore) Holds(ctx context.Context, c manifest.Content) bool {
+	if !slices.Contains(placed{Node: s.spaces.node}.Holders(s.Shard()), s.spaces.box) {
+		return false
+	}
+	here := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.spaces.chunks.Get(h) }
+	for h, err := range manifest.Walk(ctx, c, here) {
+		if err != nil || !s.spaces.chunks.Has(h) {
+			return false
+		}
+	}
+	return true
 }
 
 // store is a space of the node with the errors that the doors know.

@@ -36,6 +36,10 @@ func (f *FS) Kept(ctx context.Context, c manifest.Content) io.ReadCloser {
 // is the path. Where the same bytes have one of these names already, nothing is
 // written, and Answer.Same is true.
 func (f *FS) Arrive(ctx context.Context, p string, c manifest.Content, modTime time.Time) (Answer, error) {
+	return f.arrive(ctx, p, c, modTime, nil)
+}
+
+func (f *FS) arrive(ctx context.Context, p string, c manifest.Content, modTime time.Time, props map[string][]byte) (Answer, error) {
 	s, err := f.slot(ctx, p)
 	if err != nil {
 		return Answer{}, err
@@ -52,9 +56,9 @@ func (f *FS) Arrive(ctx context.Context, p string, c manifest.Content, modTime t
 		dir, _ := Split(s.path)
 		s.name, s.path, s.entry, s.other = name, Join(dir, name), nil, nil
 	}
-	op := catalog.Op{Kind: catalog.Put, Dir: s.dir.Node, Name: s.name, Content: &c, ModTime: f.millis(modTime)}
+	op := catalog.Op{Kind: catalog.Put, Dir: s.dir.Node, Name: s.name, Content: &c, ModTime: f.millis(modTime), Props: props}
 	if early(modTime) {
-		op.Props = withTime(nil, op.ModTime, modTime)
+		op.Props = withTime(props, op.ModTime, modTime)
 	}
 	a, err := f.write(ctx, s, op, 0)
 	if err == nil && a.Beside {

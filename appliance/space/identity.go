@@ -26,6 +26,11 @@ func (f *FS) Identity() Identity {
 // ReadOnly reports whether every write is refused.
 func (f *FS) ReadOnly() bool { return f.cfg.ReadOnly }
 
+// MayChange reports whether the account may change, move or remove a file of an author.
+func (f *FS) MayChange(author ident.AccountID) bool {
+	return !f.cfg.ReadOnly && (!f.cfg.OwnOnly || author == f.cfg.Account)
+}
+
 // Content returns what a file has in common with all that have the same bytes, and its
 // description. No byte of it is read.
 func (f *FS) Content(ctx context.Context, p string) (manifest.Print, Info, error) {

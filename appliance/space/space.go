@@ -83,6 +83,8 @@ type Config struct {
 	Account ident.AccountID
 	// ReadOnly refuses every write with ErrReadOnly.
 	ReadOnly bool
+	// OwnOnly says that the Store lets the account change only what it wrote itself.
+	OwnOnly bool
 	// Fits returns ErrFull when so many bytes cannot find room; nil means that it shows when they come.
 	Fits func(ctx context.Context, size int64) error
 	// Usage counts; nil means that it is not known.

@@ -205,6 +205,9 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 		if s.entry.IsDir {
 			return Answer{}, ErrIsDirectory
 		}
+		if !f.MayChange(s.entry.Author) {
+			return Answer{}, ErrReadOnly
+		}
 		op.Node, op.Base = s.entry.Node, s.entry.Version
 	}
 	if times := opt.times(op.ModTime); len(times) > 0 {
