@@ -219,6 +219,20 @@ func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.
 	return n.eras.MergeInto(ctx, id, boxes)
 }
 
+// Refound has a box that is out of its circle go on as one of its own, with all that is here. sign is given the
+// directory as it will be just before, and returns the roster's refounding. When it returns, this box decides
+// alone, until those that go along have come (MoveTo); the spaces go on by themselves.
+func (n *Node) Refound(ctx context.Context, sign func(directory.View) (roster.Change, error)) error {
+	return n.eras.Refound(ctx, sign)
+}
+
+// MoveTo has this box leave its circle for another one, whose boxes count it under a number in the circle's shard. It keeps
+// its spaces, which follow the placements there; its own records of the circle become a branch. When it returns, Run ends with
+// ErrAnew, and the next start goes on from there. Before that, nothing is changed.
+func (n *Node) MoveTo(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	return n.eras.MoveTo(ctx, id, boxes)
+}
+
 // Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them; nil ends that.
 func (n *Node) Meet(ahead *roster.State) {
 	n.peers.Meet(ahead)

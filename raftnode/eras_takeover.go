@@ -40,8 +40,13 @@ func (e *SurvivorError) Error() string {
 
 // TakeOver is Node.TakeOver.
 func (e *eras) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error {
+	return e.beginAlone(ctx, func() (*group, error) { return e.mayTakeOver(ctx, lost) }, sign)
+}
+
+// beginAlone begins an era of the circle's shard with the change that sign returns, if may gives its group.
+func (e *eras) beginAlone(ctx context.Context, may func() (*group, error), sign func(directory.View) (roster.Change, error)) error {
 	for {
-		g, err := e.mayTakeOver(ctx, lost)
+		g, err := may()
 		if err != nil {
 			return err
 		}

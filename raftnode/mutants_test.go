@@ -92,6 +92,7 @@ var mutants = []mutant{
 	{name: "drop what raft takes back", story: "TestAWriteThatRaftTakesBackIsOfferedAgain", does: skip},
 	{name: "promote with missing chunks", story: "TestOnlyAWholeReplicaIsPromoted", does: skip},
 	{name: "let a voter go whose chunks nobody has", story: "TestAVoterStaysWhileItIsNeeded", does: always},
+	{name: "part before the votes have moved", story: "TestRandomPartings", does: skip},
 	{name: "two voters in a house", story: circles, does: always},
 	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},
 	{name: "acknowledge before the second house", story: circles,

@@ -41,7 +41,7 @@ func (pl *planner) run(ctx context.Context) {
 			continue
 		}
 		try, end := context.WithTimeout(ctx, attemptFor)
-		if err := pl.plan(try); err != nil && ctx.Err() == nil {
+		if err := errors.Join(pl.plan(try), pl.finishPartings(try)); err != nil && ctx.Err() == nil {
 			refused = true
 			pl.log.Debug("plan", "err", err)
 		}
@@ -55,7 +55,7 @@ func (pl *planner) plan(ctx context.Context) error {
 	versions := map[ident.ShardID]uint64{}
 	err := pl.circle.Directory(func(v directory.View) error {
 		boxes, spaces := planInput(v, versions)
-		changes = placement.Plan(boxes, spaces)
+		changes = withoutVotes(v, boxes, spaces, placement.Plan(boxes, spaces))
 		return nil
 	})
 	if err != nil {

@@ -47,6 +47,9 @@ func (sw *steward) followCircle() {
 	err := sw.circle.Directory(func(v directory.View) error {
 		sw.peers.Follow(v.Roster())
 		sw.loop.outside = outsideOf(v)
+		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.ShutOut() {
+			return nil // it keeps all that it has, whatever the others plan
+		}
 		for shard, p := range v.Placements() {
 			placements[shard] = p
 			if s, ok := v.Space(shard); ok {

@@ -81,7 +81,7 @@ const takeoverFor = time.Hour
 func toldOnce(rows []directory.Entry) (list []directory.Entry) {
 	for i, e := range rows {
 		said := func(older directory.Entry) bool {
-			return older.What == whatTaken && e.Time-older.Time < takeoverFor.Milliseconds()
+			return (older.What == whatTaken || older.What == "circle-refounded") && e.Time-older.Time < takeoverFor.Milliseconds()
 		}
 		if e.What != whatGoesOn || !slices.ContainsFunc(rows[i:], said) {
 			list = append(list, e)

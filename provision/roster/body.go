@@ -228,6 +228,8 @@ func (c Change) decode() (body, error) {
 		return handing{b, c.Kind}, err
 	case Part:
 		return c.PartBody()
+	case Refound:
+		return c.RefoundBody()
 	}
 	return nil, fmt.Errorf("%w: %s", ErrMalformed, c.Kind)
 }

@@ -11,8 +11,8 @@
 // every body names the change that gave its subject the standing it means to
 // end, and applying a body gives its subject a newer one.
 //
-// Level 2 of formats adds three ways to another keeper ([KeeperBody]) and the parting
-// of friends ([PartBody]). A program of level 1 refuses a whole chain that has one of
+// Level 2 of formats adds three ways to another keeper ([KeeperBody]), the parting of friends
+// ([PartBody]), and a circle of their own for those who went ([RefoundBody]). A program of level 1 refuses a whole chain that has one of
 // them: whoever hands a chain to such a program ends it before ([Kind.Level]).
 //
 // A valid chain proves that the right people signed, not that the circle
@@ -78,11 +78,12 @@ const (
 	Rekey   Kind = 10 // a keeper who lost the key with the password gets another
 	Inherit Kind = 11 // the boxes of a keeper who died go to an heir
 	Part    Kind = 12 // boxes go their own way, as friends
+	Refound Kind = 13 // boxes that are out go on as a circle of their own
 )
 
 // Level returns the level of formats that a program needs to treat k as this one does.
 func (k Kind) Level() uint64 {
-	if Hand <= k && k <= Part {
+	if Hand <= k && k <= Refound {
 		return 2
 	}
 	return 1
@@ -115,6 +116,8 @@ func (k Kind) String() string {
 		return "inherit"
 	case Part:
 		return "part"
+	case Refound:
+		return "refound"
 	}
 	return fmt.Sprintf("kind %d", uint8(k))
 }

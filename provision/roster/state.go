@@ -1,9 +1,9 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"iter"
 	"maps"
@@ -17,8 +17,9 @@ import (
 // shared. A nil *State is the empty chain.
 type State struct {
 	circle ident.CircleID
+	former []ident.CircleID // those that it went away from
 	name   string
-	era    uint64     // takeovers so far
+	era    uint64     // takeovers and refoundings so far
 	heads  [][32]byte // heads[n] is the head after n changes; heads[0] is zero
 	boxes  map[ident.BoxID]Box
 	houses map[ident.HouseID]House // Boxes unset
@@ -102,10 +103,7 @@ func (s *State) apply(c Change) error {
 		return err
 	}
 	encoded := Encode(c)
-	if s.circle == "" {
-		sum := sha256.Sum256(encoded)
-		s.circle = ident.CircleID(hex.EncodeToString(sum[:16]))
-	}
+	s.circle = cmp.Or(c.Begins(), s.circle)
 	head := s.Head()
 	s.heads = append(s.heads, sha256.Sum256(append(head[:], encoded...)))
 	b.apply(s, uint64(s.Len()))

@@ -37,7 +37,7 @@ func NewTakeover(b TakeoverBody, keys ...ident.Key) Change { return newChange(Ta
 // TakeoverBody returns the body of a Takeover change.
 func (c Change) TakeoverBody() (TakeoverBody, error) { return bodyOf[TakeoverBody](c, Takeover) }
 
-// Era counts the takeovers of the chain.
+// Era counts the takeovers and refoundings of the chain.
 func (s *State) Era() uint64 {
 	if s == nil {
 		return 0

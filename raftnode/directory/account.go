@@ -103,6 +103,7 @@ func (r *RemoveAccount) apply(t *txn) Code {
 	t.delete(nextKeyKey(a.ID))
 	t.meta.Accounts--
 	if t.Level() >= 2 {
+		t.delete(sideKey(a.ID))
 		t.leaveSpaces(a)
 		(&DropSealed{Name: SealedOf(a.ID)}).apply(t)
 	}

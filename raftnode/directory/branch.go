@@ -89,6 +89,9 @@ func bare(s Space) *NewSpace {
 // takenOver is when a side went on alone, by the clock of whoever said so; late in the future if it never did.
 func takenOver(side, other View) (at int64, ok bool) {
 	for _, c := range side.Changes(uint64(roster.Common(side.Roster(), other.Roster())), 1) {
+		if body, err := c.RefoundBody(); err == nil {
+			return body.Time, true
+		}
 		if body, err := c.TakeoverBody(); err == nil {
 			return body.Time, true
 		}

@@ -56,6 +56,9 @@ type Command struct {
 
 	ResetKeeper  *ResetKeeper  `cbor:"35,keyasint,omitempty"`
 	DropPetition *DropPetition `cbor:"36,keyasint,omitempty"`
+
+	ChooseSide *ChooseSide `cbor:"50,keyasint,omitempty"`
+	AwaitSide  *AwaitSide  `cbor:"51,keyasint,omitempty"`
 }
 
 // Found begins the circle: its first change, first account and that account's
@@ -173,7 +176,7 @@ const (
 	// Keeps: the account still keeps an active box.
 	Keeps Code = "keeps-a-box"
 	// Votes: the circle could decide nothing without the boxes that part. They give their votes
-	// away first (Leaving), or part one by one.
+	// away first; see View.Parts.
 	Votes Code = "still-votes"
 	// Expired: the invite is too old.
 	Expired Code = "expired"
@@ -215,6 +218,8 @@ func (c *Command) action() (action, error) {
 	set(c.Petition != nil, c.Petition)
 	set(c.DropPetition != nil, c.DropPetition)
 	set(c.ResetKeeper != nil, c.ResetKeeper)
+	set(c.ChooseSide != nil, c.ChooseSide)
+	set(c.AwaitSide != nil, c.AwaitSide)
 	set(c.PutAccount != nil, c.PutAccount)
 	set(c.RemoveAccount != nil, c.RemoveAccount)
 	set(c.AddDevice != nil, c.AddDevice)

@@ -60,6 +60,11 @@ func (r *RemoveSpace) apply(t *txn) Code {
 	case s.Ended == 0:
 		return Invalid
 	}
+	t.removeSpace(s)
+	return Done
+}
+
+func (t *txn) removeSpace(s Space) {
 	for _, l := range t.Links(s.ID) {
 		t.dropLink(s.ID, l.Hash)
 	}
@@ -74,5 +79,4 @@ func (r *RemoveSpace) apply(t *txn) Code {
 	t.delete(placementKey(s.ID))
 	t.put(removedKey(s.ID), s.ID)
 	t.meta.Spaces--
-	return Done
 }

@@ -55,10 +55,15 @@ func (k *Takeover) apply(t *txn) Code {
 		return code
 	}
 	t.dropPetitions()
-	first := placement.Replica{ID: k.Replica, Box: body.Box, Role: placement.Voter}
-	next := Placement{Replicas: []placement.Replica{first}, Next: k.Replica + 1, Era: t.roster.Era(), Begins: k.Replica}
+	return t.beginCircleEra(body.Box, k.Replica)
+}
+
+// beginCircleEra makes one box the only voter of the circle shard, and gives the other members the numbers after its own.
+func (t *txn) beginCircleEra(box ident.BoxID, id ident.ReplicaID) Code {
+	first := placement.Replica{ID: id, Box: box, Role: placement.Voter}
+	next := Placement{Replicas: []placement.Replica{first}, Next: id + 1, Era: t.roster.Era(), Begins: id}
 	for _, b := range t.roster.Members() {
-		if b.ID != body.Box {
+		if b.ID != box {
 			next.Replicas = append(next.Replicas, placement.Replica{ID: next.Next, Box: b.ID, Role: placement.Learner})
 			next.Next++
 		}
@@ -66,7 +71,7 @@ func (k *Takeover) apply(t *txn) Code {
 	if placement.Check(next.Replicas, next.Next) != nil {
 		return Full
 	}
-	t.replica = k.Replica
+	t.replica = id
 	t.putPlacement(ident.CircleShard, next)
 	return Done
 }

@@ -55,7 +55,7 @@ func (c *circle) endsWith(what string, petitions int) {
 func TestNewKindsAreRefusedAtTheFirstLevelAsUnknownOnesAre(t *testing.T) {
 	c, m := founded(t, 2)
 	part := c.parting(m[1], true, m[1].keeper)
-	for kind := roster.Hand; kind <= roster.Part+1; kind++ {
+	for kind := roster.Hand; kind <= roster.Refound+1; kind++ {
 		part.Kind = kind
 		c.want(Refused, m[0], atOnce(part))
 		c.want(Invalid, m[0], signing(part))
@@ -183,7 +183,8 @@ func TestAPartingLeavesACircleThatCanDecide(t *testing.T) {
 	first := c.parting(m[2], false, m[0].keeper)
 	c.want(Waiting, m[0], signing(first))
 	c.want(NotYours, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
-	c.want(Done, m[1], signing(c.parting(m[2], false, m[1].keeper)))
+	c.want(Waiting, m[1], signing(c.parting(m[2], false, m[1].keeper))) // for the leader, which knows who votes
+	c.want(Done, m[0], atOnce(c.view().Parts()[0]))
 	c.endsWith("box-parted", 0)
 	c.want(Stranger, m[2], Command{SetBox: &SetBox{}})
 }

@@ -36,6 +36,8 @@ func (c *Command) Level() uint64 {
 		return a.Change.Kind.Level()
 	case *ResetKeeper, *DropPetition:
 		return 2
+	case *ChooseSide, *AwaitSide:
+		return 2
 	case *PutAccount:
 		return a.Space.level()
 	case *UseInvite:

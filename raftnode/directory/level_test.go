@@ -30,6 +30,8 @@ func ofLevelTwo(m member) []Command {
 		{ReadRefusal: &ReadRefusal{m.id(), m.account}},
 		{ResetKeeper: &ResetKeeper{Account: m.account, Password: []byte{1}, Key: otherKey(), SealedKey: []byte{1}}},
 		{DropPetition: &DropPetition{Account: m.account}},
+		{ChooseSide: &ChooseSide{Side{Account: m.account, Stay: OnBoth}}},
+		{AwaitSide: &AwaitSide{Account: m.account, For: 1}},
 		{Admit: &Admit{Reads: 2}},
 		{SetBox: &SetBox{BoxSettings{Refusals: map[ident.AccountID]Refusal{m.account: {}}}}},
 		{SetBox: &SetBox{BoxSettings{Room: map[ident.AccountID]int64{m.account: 0}}}},
@@ -73,7 +75,7 @@ func TestEveryFieldHasItsLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 202; got != want {
+	if want := 216; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }

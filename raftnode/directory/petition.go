@@ -49,7 +49,7 @@ func (v View) keepersIn(c roster.Change) (old, next ident.AccountID) {
 
 func (p *SignPetition) apply(t *txn) Code {
 	kind := p.Change.Kind
-	if kind != roster.Gone && kind != roster.Stolen && kind.Level() < 2 {
+	if kind != roster.Gone && kind != roster.Stolen && kind.Level() < 2 || kind == roster.Refound {
 		return Invalid
 	}
 	key := petitionKey(petitionID(p.Change))
@@ -59,7 +59,7 @@ func (p *SignPetition) apply(t *txn) Code {
 	switch {
 	case code != Done:
 		return code
-	case needs == 0 && (kind != roster.Inherit || t.isDue(known)):
+	case needs == 0 && kind != roster.Part && (kind != roster.Inherit || t.isDue(known)): // see Parts
 		return t.change(whole)
 	case !open && t.meta.Petitions >= petitionRoom(kind):
 		return Full

@@ -89,6 +89,10 @@ func (t *txn) noteRoster(k roster.Kind, old, next *roster.State) {
 		t.note(Entry{What: "circle-founded", About: map[string]string{"name": next.Name()}})
 		return
 	}
+	if k == roster.Refound {
+		t.note(Entry{What: "circle-refounded", About: map[string]string{"name": next.Name(), "was": old.Name()}})
+		return
+	}
 	if k == roster.Keep {
 		t.noteKeep(old, next)
 		return
@@ -225,7 +229,7 @@ func (t *txn) admitReplica(box ident.BoxID) Code {
 }
 
 func (r *RosterChange) apply(t *txn) Code {
-	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover {
+	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover || k == roster.Refound {
 		return Invalid // those bring an account or a replica along
 	}
 	if r.Change.Kind == roster.Inherit {
@@ -236,11 +240,15 @@ func (r *RosterChange) apply(t *txn) Code {
 
 // change makes a change that has its signatures.
 func (t *txn) change(c roster.Change) Code {
+	before := t.roster
 	if code := t.extend(c); code != Done {
 		return code
 	}
-	if c.Kind == roster.Part && !t.votersStay() {
-		return Votes
+	if c.Kind == roster.Part {
+		if !t.votersStay() {
+			return Votes
+		}
+		t.noteParting(before)
 	}
 	t.dropPetitions()
 	return t.followKeeper(c)

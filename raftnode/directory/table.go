@@ -35,6 +35,8 @@ const (
 	tableDomains    = 0x4f // domain → shard
 	tableTrails     = 0x50 // shard, matter → Trail
 	tableRemoved    = 0x51 // shard → shard
+	tablePartings   = 0x60 // number of the change → Parting
+	tableSides      = 0x61 // account ID → Side
 )
 
 // meta counts what the tables hold.

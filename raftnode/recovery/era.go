@@ -37,6 +37,7 @@ type Era struct {
 	New     ident.ReplicaID `cbor:"2,keyasint"`
 	Era     uint64          `cbor:"3,keyasint"`
 	Command []byte          `cbor:"4,keyasint,omitempty"` // directory.Command that the era begins with, in the circle shard
+	Refound []byte          `cbor:"5,keyasint,omitempty"` // in its place: the roster.Change by which the box begins a circle of its own
 }
 
 // maxEraNote bounds the file in bytes.
@@ -80,6 +81,9 @@ func (b Box) enterEra(r *disk.Replica, note Era) error {
 		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).Level() >= 2 {
 			past.Write(tx)
 		}
+		if note.Refound != nil {
+			return b.refound(tx, index+1, note)
+		}
 		if note.Command == nil {
 			return nil
 		}
@@ -101,7 +105,7 @@ func NewNumber(next ident.ReplicaID) ident.ReplicaID {
 	return next + ident.ReplicaID(rand.Uint64N(1<<40))
 }
 
-// Rehearse finds out what the takeover leads to, before anything is changed, and up
+// Rehearse finds out what the takeover, or the refounding, leads to, before anything is changed, and up
 // to which entry of the log that holds.
 func (b Box) Rehearse(rep *disk.Replica, sign func(directory.View) (roster.Change, error)) (note Era, last uint64, err error) {
 	if last, err = rep.Log.LastIndex(); err != nil {
@@ -117,12 +121,13 @@ func (b Box) Rehearse(rep *disk.Replica, sign func(directory.View) (roster.Chang
 		if err != nil {
 			return err
 		}
-		body, err := change.TakeoverBody()
-		if err != nil {
-			return err
+		v := b.Applier.Directory.View(layer)
+		p, _ := v.Placement(ident.CircleShard)
+		note = Era{Old: rep.ID, New: NewNumber(p.Next), Era: v.Roster().Era() + 1}
+		if change.Kind == roster.Refound {
+			note.Refound = roster.Encode(change)
+			return b.refound(layer, last+1, note)
 		}
-		p, _ := b.Applier.Directory.View(layer).Placement(ident.CircleShard)
-		note = Era{Old: rep.ID, New: NewNumber(p.Next), Era: body.Era}
 		c := directory.Command{By: b.Box, Time: b.Now().UnixMilli(), Takeover: &directory.Takeover{Change: change, Replica: note.New}}
 		crand.Read(c.ID[:])
 		if note.Command, err = directory.EncodeCommand(c); err != nil {
@@ -135,6 +140,14 @@ func (b Box) Rehearse(rep *disk.Replica, sign func(directory.View) (roster.Chang
 		return err
 	})
 	return note, last, err
+}
+
+func (b Box) refound(tx kv.Writer, index uint64, note Era) error {
+	change, err := roster.Decode(note.Refound)
+	if err != nil {
+		return err
+	}
+	return b.Applier.Directory.Refound(tx, index, change, note.New)
 }
 
 func (b Box) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {

@@ -26,6 +26,8 @@ import (
 type mergeNote struct {
 	Old ident.ReplicaID `cbor:"1,keyasint"` // of the circle's shard, on the branch
 	New ident.ReplicaID `cbor:"2,keyasint"` // at those who go on
+	// Move: the replicas of spaces stay as they are, and follow the placements of the other records.
+	Move bool `cbor:"3,keyasint,omitempty"`
 }
 
 const maxMergeNote = 1 << 10 // bytes
@@ -33,7 +35,12 @@ const maxMergeNote = 1 << 10 // bytes
 // NoteMerge has the next Start merge: all states become branches, and the peer copy of the directory
 // follows the replica old, under the number id.
 func (b Box) NoteMerge(old, id ident.ReplicaID) error {
-	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{old, id}))
+	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{Old: old, New: id}))
+}
+
+// NoteMove is NoteMerge for a box that changes its circle: the directory alone becomes a branch.
+func (b Box) NoteMove(old, id ident.ReplicaID) error {
+	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{Old: old, New: id, Move: true}))
 }
 
 // MergeSteps are the first of Start: they merge where a note says so, and else clear away what was fetched for it.
@@ -46,7 +53,7 @@ func (b Box) MergeSteps() (steps []func() error, _ error) {
 	}
 	states, err := b.Find(statedir.DotDB)
 	for _, r := range states {
-		if r.Shard != ident.CircleShard {
+		if r.Shard != ident.CircleShard && !note.Move {
 			steps = append(steps, b.retireSteps(r)...)
 		}
 	}

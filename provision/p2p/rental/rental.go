@@ -4,6 +4,7 @@
 package rental
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -130,21 +131,16 @@ var ErrNotAllowed = errors.New("circle is not allowed here")
 // Learn takes a chain if it is the longest of an allowed circle.
 func (r *Rental) Learn(raw [][]byte) error {
 	var changes []roster.Change
-	for i, b := range raw {
+	var circle ident.CircleID // the last that the chain begins: who went away from an allowed one is a stranger
+	for _, b := range raw {
 		c, err := roster.Decode(b)
 		if err != nil {
 			return fmt.Errorf("chain: %w", err)
 		}
-		changes = append(changes, c)
-		if i == 0 { // before the rest costs anything
-			s, err := roster.Replay(changes)
-			if err != nil {
-				return fmt.Errorf("chain: %w", err)
-			}
-			if !r.allowed[s.Circle()] {
-				return ErrNotAllowed
-			}
-		}
+		changes, circle = append(changes, c), cmp.Or(c.Begins(), circle)
+	}
+	if !r.allowed[circle] { // before signatures cost anything
+		return ErrNotAllowed
 	}
 	s, err := roster.Replay(changes)
 	if err != nil {
