@@ -62,25 +62,24 @@ func (p *planner) choose(s Space) []*load {
 }
 
 // sort returns the boxes that may hold s, best first: those that do, those that
-// do although they hold more than was given, and those that have room for it.
+// are short of room, whether they do or not, and those that have plenty.
 func (p *planner) sort(s Space) (kept, over, fresh []*load) {
 	for _, b := range p.sorted {
-		_, holds := s.on(b.ID)
-		switch {
-		case !b.Active || b.Leaving || slices.Contains(b.Refuses, s.Owner):
-		case holds && b.Given > 0 && b.placed > b.Given:
-			over = append(over, b)
-		case holds:
+		switch standing := b.standing(s); {
+		case !b.willing(s) || standing == noRoom:
+		case standing == keeps:
 			kept = append(kept, b)
-		case b.Given == 0 || max(b.placed, b.Used)+s.Bytes <= b.Given:
+		case standing == invites:
 			fresh = append(fresh, b)
+		default:
+			over = append(over, b)
 		}
 	}
 	for _, bs := range [][]*load{kept, over} {
 		slices.SortStableFunc(bs, func(a, b *load) int {
 			ra, _ := s.on(a.ID)
 			rb, _ := s.on(b.ID)
-			return cmp.Or(cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
+			return cmp.Or(cmp.Compare(a.standing(s), b.standing(s)), cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
 		})
 	}
 	slices.SortStableFunc(fresh, func(a, b *load) int {

@@ -27,10 +27,15 @@ type Box struct {
 	Leaving bool
 	// Replacement is the box that was named to follow this one, when not Active.
 	Replacement ident.BoxID
-	// Given is how many bytes the keeper lets it hold; 0 is no limit.
+	// Given is how many bytes the keeper lets it hold of others; 0 is no limit.
 	Given int64
-	// Used is how many bytes it holds now, needed or not.
+	// Used is how many bytes of others it holds now, needed or not.
 	Used int64
+	// Disk is how many bytes it has room for in all, 0 when not known; Reserved of them are the keeper's alone.
+	Disk, Reserved int64
+	// Room is how many bytes the keeper lets it hold of an account. Full are those who have filled theirs, if only with bytes on their way.
+	Room map[ident.AccountID]int64
+	Full []ident.AccountID
 	// Refuses lists the accounts whose spaces the keeper does not host.
 	Refuses []ident.AccountID
 }
@@ -41,8 +46,8 @@ type Space struct {
 	Owner ident.AccountID
 	// Copies is how many replicas are wanted; DefaultCopies when 0.
 	Copies int
-	// Bytes is the size of one copy.
-	Bytes int64
+	// Bytes is the size of one copy. Shared of them are in another space of the owner, too.
+	Bytes, Shared int64
 	// Replicas is the placement in force, in any order.
 	Replicas []Replica
 	// Next is the replica ID that is drawn next; 1 when 0.
@@ -65,8 +70,8 @@ type Change struct {
 //
 // The circle shard goes to every active box. A space goes to as many boxes as it
 // wants copies: one of its owner's own, then one in each house, the others where there
-// is room. What is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box holds
-// more than was given and another has room (of another house, or of its own), or another house gains a first copy by
+// is room. What is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box is
+// short of room and another has more (of another house, or of its own), or another house gains a first copy by
 // it. Where all boxes refuse, those that hold copies keep them.
 //
 // Voters stand one to a house: two in two houses, an odd number up to MaxVoters in
@@ -93,13 +98,15 @@ type planner struct {
 type load struct {
 	Box
 	placed   int64 // bytes of the spaces on it
+	others   int64 // of those that are not its keeper's
+	takes    map[ident.AccountID]int64
 	replicas int
 }
 
 func newPlanner(boxes []Box, spaces []Space) *planner {
 	p := &planner{boxes: map[ident.BoxID]*load{}, heirs: map[ident.BoxID]ident.BoxID{}}
 	for _, b := range boxes {
-		p.boxes[b.ID] = &load{Box: b}
+		p.boxes[b.ID] = &load{Box: b, takes: map[ident.AccountID]int64{}}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.boxes)) {
 		b := p.boxes[id]
@@ -120,7 +127,11 @@ func newPlanner(boxes []Box, spaces []Space) *planner {
 func (p *planner) add(s Space, box ident.BoxID, sign int) {
 	if b := p.boxes[box]; b != nil && s.ID != ident.CircleShard {
 		b.placed += int64(sign) * s.Bytes
+		b.takes[s.Owner] += int64(sign) * (s.Bytes - s.Shared)
 		b.replicas += sign
+		if !s.home(b) {
+			b.others += int64(sign) * s.Bytes
+		}
 	}
 }
 
@@ -144,7 +155,9 @@ func (p *planner) space(s Space) (c Change, ok bool) {
 			r = Replica{ID: c.Next, Box: b.ID, Role: Learner}
 			c.Next++
 			p.add(s, b.ID, +1)
-			b.Used += s.Bytes
+			if !s.home(b) {
+				b.Used += s.Bytes
+			}
 		}
 		c.Replicas = append(c.Replicas, r)
 	}

@@ -399,7 +399,7 @@ func TestPlanNeverAddsMoreThanIsGiven(t *testing.T) {
 		for _, b := range c.boxes {
 			sum := b.Used
 			for _, s := range c.spaces[1:] {
-				if _, ok := s.on(b.ID); ok {
+				if _, ok := s.on(b.ID); ok && s.Owner != b.Keeper {
 					sum += s.Bytes
 				}
 			}
