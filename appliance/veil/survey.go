@@ -13,7 +13,7 @@ const (
 	maxTable  = 16 << 20 // bytes of one table of a film: ten hours have less
 	maxPut    = 16 << 20 // bytes of all patches
 	maxPieces = 1 << 20  // spans and patches
-	maxDepth  = 8        // of pictures in pictures, and of directories
+	maxDepth  = 16       // of pictures in pictures, and of directories
 )
 
 var be, le = binary.BigEndian, binary.LittleEndian
