@@ -38,13 +38,14 @@ require (
 	github.com/multiformats/go-multistream v0.6.1 // tells a service that is not offered from a broken stream
 	github.com/pion/logging v0.2.4 // the logger that pion/mdns asks for
 	github.com/pion/mdns/v2 v2.2.2 // answers for NAME.local
-	github.com/prometheus/client_golang v1.25.0 // metrics on the local socket
+	github.com/prometheus/client_golang v1.25.0 // figures for those who watch servers
 	github.com/quic-go/quic-go v0.64.1 // types of the seam under which tests put a simulated internet
 	github.com/rogpeppe/go-internal v1.16.0 // testscript: the command line as users type it
 	github.com/spf13/cobra v1.10.2 // the command line
 	github.com/tidwall/btree v1.8.2 // sorted layers over a state file, copied on write
 	github.com/ulikunitz/xz v0.5.15 // unpacks an image that was downloaded
 	github.com/vishvananda/netlink v1.1.0 // the address of a box on that network
+	github.com/wneessen/go-mail v0.8.1 // mail to keepers: its form, and handing it to a server
 	go.etcd.io/bbolt v1.5.0 // the state file of a shard
 	go.etcd.io/raft/v3 v3.7.0 // consensus
 	go.uber.org/fx v1.24.0 // how libp2p takes the simulated internet in tests

@@ -44,6 +44,7 @@ func fences() map[string][]string {
 		"github.com/mholt/":           {"appliance/certs"},
 		"github.com/libdns/":          {"appliance/certs", "appliance/domain"},
 		"github.com/miekg/":           {"appliance/domain", "cmd/redhen/homes", "cmd/redhen/name"},
+		"github.com/wneessen/":        {"appliance/mail"},
 		"github.com/letsencrypt/":     {"cmd/redhen/name"},
 		"github.com/gokrazy/":         {"appliance/update", "cmd/redhen", "images/"},
 	}

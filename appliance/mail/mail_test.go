@@ -1,0 +1,78 @@
+package mail
+
+import (
+	"bytes"
+	"errors"
+	"mime"
+	"net/mail"
+	"strings"
+	"testing"
+)
+
+func TestServersAsPeopleTypeThem(t *testing.T) {
+	for typed, want := range map[string]string{
+		"smtp.example.org": "smtp.example.org:587", " SMTP.Example.org. ": "smtp.example.org:587", "smtp.example.org: 465": "smtp.example.org:465",
+		"smtps://smtp.example.org/": "smtp.example.org:465", "smtps://smtp.example.org:2465": "smtps://smtp.example.org:2465",
+		"smtp://mail.müller.example:25": "mail.xn--mller-kva.example:25", "192.0.2.7": "192.0.2.7:587",
+		"": "", "smtp.example.org:0": "", "smtp.example.org:70000": "", "hen@example.org": "", "a b": "", "https://example.org/mail": "", "a\r\nb": "",
+	} {
+		s, err := NewServer(typed, "hen@example.org", "", "corn", "")
+		if want == "" && !errors.Is(err, ErrServer) || want != "" && (err != nil || s.Where() != want || s.Login != "hen@example.org") {
+			t.Errorf("%q: got %q, %v; want %q", typed, s.Where(), err, want)
+		}
+		if err == nil && s.Direct != strings.HasSuffix(want, "465") {
+			t.Errorf("%q: TLS from the start: %v", typed, s.Direct)
+		}
+	}
+	if _, err := NewServer("smtp.example.org", "hen@example.org", "", "", "a hen"); !errors.Is(err, ErrRoots) {
+		t.Errorf("no certificate: %v", err)
+	}
+}
+
+func TestAddressesAsPeopleTypeThem(t *testing.T) {
+	for typed, want := range map[string]string{
+		" Hen@Example.ORG ": "Hen@example.org", "mailto:hen+box@example.org": "hen+box@example.org", "The Hen <hen@example.org>": "hen@example.org",
+		"hen@müller.example": "hen@xn--mller-kva.example",
+		"hen":                "", "hen@": "", "a@example.org, b@example.org": "", "hen@example.org\r\nBcc: fox@example.org": "", `"a> b"@example.org`: "",
+		strings.Repeat("a", 250) + "@example.org": "",
+	} {
+		if got, err := Address(typed); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v; want %q", typed, got, err, want)
+		}
+	}
+}
+
+// Whatever a circle or a house is called, a mail has our headers and no others, and they read as the name did.
+func FuzzNamesStayText(f *testing.F) {
+	for _, name := range []string{"Hens", "Hühner 🐔", "a\r\nBcc: fox@example.org\r\n\r\nbody", `"x" <fox@example.org>, \`, "=?utf-8?q?a=0D=0Ab?=", "a\x00\u2028b\xff", strings.Repeat("ü", 2000), strings.Repeat("x", 2000)} {
+		f.Add(name, "hen@example.org")
+	}
+	f.Fuzz(func(t *testing.T, name, to string) {
+		msg, err := compose(Server{From: "box@example.org"}, Letter{To: to, Sender: name, Subject: "a " + name, Text: name, ID: "1"})
+		if err != nil {
+			return
+		}
+		var raw bytes.Buffer
+		if _, err := msg.WriteTo(&raw); err != nil {
+			t.Fatal(err)
+		}
+		read, err := mail.ReadMessage(bytes.NewReader(raw.Bytes()))
+		if err != nil {
+			t.Fatalf("%v\n%s", err, &raw)
+		}
+		for key, values := range read.Header {
+			if !strings.Contains(" From To Subject Date Message-Id Auto-Submitted Mime-Version Content-Type Content-Transfer-Encoding ", " "+key+" ") || len(values) != 1 {
+				t.Errorf("header %s: %q", key, values)
+			}
+		}
+		if from, err := read.Header.AddressList("From"); err != nil || len(from) != 1 || from[0].Address != "box@example.org" {
+			t.Errorf("from %v, %v", from, err)
+		}
+		if readers, err := read.Header.AddressList("To"); err != nil || len(readers) != 1 {
+			t.Errorf("to %v, %v", readers, err)
+		}
+		if got, err := new(mime.WordDecoder).DecodeHeader(read.Header.Get("Subject")); err != nil || got != oneLine("a "+name) {
+			t.Errorf("subject %q, %v; want %q", got, err, oneLine("a "+name))
+		}
+	})
+}
