@@ -17,7 +17,8 @@ import (
 )
 
 func (a *app) statusCommand() *cobra.Command {
-	return &cobra.Command{
+	var check bool
+	cmd := &cobra.Command{
 		Use: "status", Short: "Is everything safe?", Args: cobra.NoArgs,
 		Long: "Is everything safe? Which houses are there, whose files are where, and what is there to do?\nFor programs, \"safe\" of --json is \"yes\" while everything is in two houses or more; \"no\" when the last copy of several is left, or files are lost; else \"not yet\".\nWhatever else is not as it should be stands in \"faults\". Before a house may be switched off, \"deciding\" of each space is to be as large as \"deciders\".",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -25,9 +26,15 @@ func (a *app) statusCommand() *cobra.Command {
 			if err != nil {
 				return a.startWords(cmd.Context(), err)
 			}
-			return a.show(r, func(w io.Writer) { tellReport(w, r) })
+			err = a.show(r, func(w io.Writer) { tellReport(w, r) })
+			if err == nil && check && r.Safe != status.Yes {
+				return &api.Error{Code: "not-safe", Sentence: r.Sentence}
+			}
+			return err
 		},
 	}
+	cmd.Flags().BoolVar(&check, "check", false, `end with 1 unless "safe" is "yes"`)
+	return cmd
 }
 
 // startWords says of a box that is in no circle yet what its card has it do; --json shows one that is stuck, too.
