@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
+	"redhen/appliance/alarm"
 	"redhen/appliance/api"
 	"redhen/appliance/boxkey"
 	"redhen/appliance/bring/porter"
@@ -77,6 +78,8 @@ type Config struct {
 
 	RenewLook time.Duration // how often certificates are looked at; 0 = 10 minutes
 
+	AlarmHour time.Duration // see alarm.Config
+
 	Wifi   *Wifi          // nil = somebody else looks after the radio, or there is none
 	Panel  Panel          // screen and light; they are the caller's to close
 	Update *update.Config // where the box has its releases; nil: it takes none
@@ -89,6 +92,7 @@ type Config struct {
 	Machine  fs.FS                                  // /sys and /proc, rooted at /; nil = the machine's
 	Underlay func(p2p.Config) p2p.Config            // puts the links on another internet; nil = the machine's
 	Socket   func(dir string) (net.Listener, error) // opens the local door; nil = api.Listen
+	Mail     alarm.Send                             // nil = mail.Send
 }
 
 func (c *Config) validate() error {
@@ -131,6 +135,7 @@ type Appliance struct {
 	home     *home.Home
 	reminder *reminder.Reminder
 	watch    *status.Watch
+	alarm    *alarm.Alarm
 	porter   *porter.Porter // nil without http
 	drills   *drill.Drills
 	start    *firstboot.Start // what the card asks for
@@ -457,6 +462,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })
+	group.Go(func() error { return ended("alarm", a.alarm.Run(ctx)) })
 	group.Go(func() error { return ended("photos", a.shared.photos.Run(ctx)) })
 	group.Go(func() error { return ended("hang", a.tellHung(ctx)) })
 	group.Go(func() error { return ended("names", a.answerNames(ctx)) })

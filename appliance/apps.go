@@ -34,7 +34,7 @@ func (a *Appliance) openShared() {
 // appsDoor is for the apps that people have already.
 func (a *Appliance) appsDoor() *cloud.Door {
 	return cloud.New(cloud.Config{
-		People: appUsers{a}, Devices: a.circle, Notices: a.pages.Notices, Purge: a.purge,
+		People: appUsers{a}, Devices: a.circle, Notices: a.notices, Purge: a.purge,
 		Uploads: a.shared.uploads, Previews: a.shared.previews, Organizer: a.shared.organizer, Tongues: a.tongues, Now: a.now, Logger: a.log,
 	})
 }

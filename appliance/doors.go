@@ -55,6 +55,7 @@ func (a *Appliance) openDoors() (err error) {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
 	a.tongues = tongue.New(a.spaces(), time.Now)
+	a.alarm = a.newAlarm()
 	a.openShared()
 	if a.cfg.HTTP == "" {
 		return nil
@@ -64,7 +65,7 @@ func (a *Appliance) openDoors() (err error) {
 		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
 		Spaces: a.spaces(), Trash: a.trash(), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
-		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image,
+		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image, Alarm: a.alarm,
 	}
 	if a.keyless {
 		cfg.OnlyShows = a.Stuck
@@ -227,6 +228,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 		mux.Handle("/passkey", keys)
 		mux.Handle("/passkey/", keys)
 	}
+	mux.Handle("GET /metrics", a.figures(keepersOnly))
 	mux.HandleFunc("GET /healthz", a.signOfLife)
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)

@@ -84,16 +84,8 @@ func (a *Appliance) openPublic() (err error) {
 
 // leadsCircle tells whether this box leads the circle's own records.
 func (a *Appliance) leadsCircle(ctx context.Context) (leads, some bool) {
-	st, err := a.node.Status(ctx)
-	if err != nil {
-		return false, false
-	}
-	for _, s := range st.Shards {
-		if s.Shard == ident.CircleShard {
-			return s.Leads, s.Leader != "" && !s.Apart
-		}
-	}
-	return false, false
+	leader := a.circleLeader(ctx)
+	return leader == a.id, leader != ""
 }
 
 // servesPublicly says whether this box answers for a public name now.

@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"redhen/appliance"
+	"redhen/appliance/alarm"
 	"redhen/provision/ident"
 	"redhen/provision/p2ptest"
 	"redhen/provision/statedir"
@@ -39,6 +40,8 @@ import (
 type Config struct {
 	Net          p2ptest.Config // how the simulated internet behaves
 	PromoteAfter time.Duration  // see raftnode.Config; 0: 5 seconds
+	Mail         alarm.Send     // takes the letters of all boxes; needed where a circle has a mail server
+	AlarmHour    time.Duration  // see alarm.Config
 }
 
 // World is a simulated internet and the boxes on it.
@@ -116,7 +119,7 @@ func (b *Box) Start() {
 	b.w.T.Helper()
 	b.Spot.Cut(false)
 	a, err := appliance.Open(appliance.Config{
-		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config,
+		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
 		Machine: fstest.MapFS{}, // no temperature of the day changes a test
 		Socket:  func(string) (net.Listener, error) { return newSilence(), nil },
 		Logger:  slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),

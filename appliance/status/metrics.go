@@ -18,7 +18,7 @@ type Reporter interface {
 var _ Reporter = (*Watch)(nil)
 
 // Metrics serves the figures of reports, and those of the program, to Prometheus.
-// Names of houses and people are in it: it is for the local socket only.
+// Names of houses and boxes are in it: it is for keepers only.
 func Metrics(from Reporter) http.Handler {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(&collector{from: from}, collectors.NewGoCollector(),

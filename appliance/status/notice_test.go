@@ -12,8 +12,8 @@ func TestNoticesAreWhatMustNotWait(t *testing.T) {
 		fault Fault
 		want  int
 	}{
-		{Fault{Code: CodeHouseAway, Weight: Note, Since: ago(6)}, 0},
-		{Fault{Code: CodeHouseAway, Weight: Note, Since: ago(7)}, 1},
+		{Fault{Code: CodeHouseAway, Weight: Note, Since: ago(1).Add(time.Minute)}, 0},
+		{Fault{Code: CodeHouseAway, Weight: Note, Since: ago(1)}, 1},
 		{Fault{Code: CodeHouseAway, Weight: Care, Since: ago(1)}, 1}, // somebody's files are in one house
 		{Fault{Code: CodeDiskErrors, Weight: Note}, 1},
 		{Fault{Code: CodeDiskWorn, Weight: Care}, 1},

@@ -39,8 +39,11 @@ func (w *Watch) Run(ctx context.Context) error {
 
 func (w *Watch) record(ctx context.Context) error {
 	f, err := w.facts(ctx)
-	if err != nil || !leadsCircle(f) {
+	if err != nil {
 		return err
+	}
+	if w.recorded.Store(&f); !leadsCircle(f) {
+		return nil
 	}
 	var rows []directory.Entry
 	err = w.cfg.Node.Directory(func(v directory.View) error {

@@ -172,7 +172,9 @@ func (s Space) Complete() bool {
 func (s Space) Crowded() bool { return len(s.Full) > 0 && s.Possible == 1 }
 
 // Build makes the report of the facts. It is pure.
-func Build(f Facts) Report {
+func Build(f Facts) Report { return *build(f).report }
+
+func build(f Facts) *scene {
 	t := newTally(f)
 	r := Report{Circle: f.Circle.Name, Key: string(f.Circle.Key), Time: f.Now, Spaces: t.spaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machine()}
 	r.Houses, r.hosts = t.houses(r.Spaces), t.hosts
@@ -187,7 +189,8 @@ func Build(f Facts) Report {
 		r.Drill = f.Circle.Drill.in(f.Words, f.Now)
 	}
 	f.Past = f.Past.after(f, t)
-	r.Faults = findFaults(&scene{Facts: f, tally: t, report: &r})
+	s := &scene{Facts: f, tally: t, report: &r}
+	r.Faults = findFaults(s)
 	for i, sp := range r.Spaces {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the records change nothing
 			k := t.kept(sp, r.Houses, f.Past)
@@ -197,7 +200,7 @@ func Build(f Facts) Report {
 	}
 	r.Calm = r.everything(f.Words, true)
 	r.Safe, r.Sentence = r.Calm.Egg.Verdict(), strings.TrimSpace(r.Calm.Text+" "+r.Calm.Note)
-	return r
+	return s
 }
 
 // Settled reports whether every copy that is possible is complete and has its say when writes

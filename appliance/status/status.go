@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -93,6 +94,8 @@ type Watch struct {
 	at   time.Time
 	seen string                  // changes of the circle that last knew of
 	told map[*words.Words]Report // of last, in the languages that were asked for
+
+	recorded atomic.Pointer[Facts] // what the recorder saw last
 
 	pastMu sync.Mutex // guards what follows
 	past   Past

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/status"
+	"redhen/appliance/web/tell"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -38,10 +39,22 @@ func (q *request) deeds(r status.Report) (list []deed) {
 			list = append(list, q.secondWord(p))
 		}
 	}
+	if d, ok := q.mailTrouble(); ok {
+		list = append(list, d)
+	}
 	if d, ok := q.burnt(r); ok {
 		list = append(list, d)
 	}
 	return list
+}
+
+// mailTrouble tells of mail that cannot be sent, or of a mailbox whose password is known outside.
+func (q *request) mailTrouble() (d deed, ok bool) {
+	if q.cfg.Alarm != nil {
+		d.Head, d.Text, ok = tell.Trouble(q.Request, q.cfg.Alarm)
+	}
+	d.Key, d.Path, d.Button = "mail", tell.Path, q.Say("tell.mend")
+	return d, ok
 }
 
 // atTheDoor are the boxes that ask to join, or to come home.

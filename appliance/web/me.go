@@ -24,6 +24,7 @@ type meBody struct {
 	Language  string
 	// Passkeys is where they are added, empty while the circle has no public name.
 	Passkeys string
+	Tells    bool // the circle can call people
 }
 
 func (q *request) mePage() error { return q.showMe(q.NewForm(), "") }
@@ -33,7 +34,7 @@ func (q *request) showMe(f *page.Form, which string) error {
 	if err != nil {
 		return err
 	}
-	body := meBody{Name: page.FullName(acc), Login: acc.Name, Which: which, Devices: connect.DevicesOf(q.Request, acc)}
+	body := meBody{Name: page.FullName(acc), Login: acc.Name, Which: which, Tells: q.cfg.Alarm != nil, Devices: connect.DevicesOf(q.Request, acc)}
 	if body.Copies, err = q.cfg.Circle.Copies(acc.Name); err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/alarm"
 	"redhen/appliance/api"
 	"redhen/appliance/circle"
 	"redhen/appliance/firstboot"
@@ -38,6 +39,7 @@ import (
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
+	"redhen/appliance/web/tell"
 	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
 	"redhen/images/datadisk"
@@ -233,6 +235,8 @@ type Config struct {
 	Naming api.Naming
 	// FreeName gets a free one; nil: only somebody with a token can.
 	FreeName naming.Free
+	// Alarm tells people of trouble; nil: there is no page for that.
+	Alarm *alarm.Alarm
 	// Organizer has the calendars and contacts, which apps read too; nil: one of the pages' own.
 	Organizer *organizer.Organizer
 	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
@@ -336,7 +340,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -436,6 +440,9 @@ func (s *Server) routes() {
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	if s.cfg.Bring.Porter != nil {
 		s.mount((&bring.Pages{Config: s.cfg.Bring, Spaces: s.cfg.Spaces, People: s.cfg.Circle, Status: s.cfg.Status}).Routes())
+	}
+	if s.cfg.Alarm != nil {
+		s.mount((&tell.Pages{Alarm: s.cfg.Alarm, People: s.cfg.Circle}).Routes())
 	}
 	if s.cfg.Naming != nil {
 		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())

@@ -41,6 +41,7 @@ type runFlags struct {
 	panel, wifi       bool
 	updates, started  bool
 	promoteAfter      time.Duration
+	alarmHour         time.Duration
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -63,11 +64,13 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.log, "log", "info", "what to log: debug, info, warn, error")
 	cmd.Flags().DurationVar(&f.promoteAfter, "promote-after", 0, "unbroken contact before two houses decide together (default 10m)")
 	cmd.Flags().DurationVar(&f.renewLook, "renew-look", 0, "how often certificates are looked at (default 10m)")
+	cmd.Flags().DurationVar(&f.alarmHour, "alarm-hour", 0, "how long something grave lasts before people are told (default 1h)")
 	cmd.Flags().BoolVar(&f.withParent, "with-parent", false, "end when the input ends")
 	cmd.Flags().MarkHidden("promote-after") // never fails: the flags are those above
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("started")
 	cmd.Flags().MarkHidden("renew-look")
+	cmd.Flags().MarkHidden("alarm-hour")
 	return cmd
 }
 
@@ -94,7 +97,7 @@ func (f runFlags) publicDoor() (at string, optional bool) {
 }
 
 func (f runFlags) config(dir string, errs io.Writer) (appliance.Config, error) {
-	cfg := appliance.Config{Dir: dir, HTTP: f.http, RenewLook: f.renewLook, P2P: f.p2p, Boot: f.boot, LAN: !f.noLAN, PromoteAfter: f.promoteAfter}
+	cfg := appliance.Config{Dir: dir, HTTP: f.http, RenewLook: f.renewLook, P2P: f.p2p, Boot: f.boot, LAN: !f.noLAN, PromoteAfter: f.promoteAfter, AlarmHour: f.alarmHour}
 	cfg.HTTPS, cfg.HTTPSOptional = f.publicDoor()
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(f.log)); err != nil {

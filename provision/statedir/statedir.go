@@ -22,6 +22,7 @@ const (
 	Strangers = "strangers"
 	Visitors  = "visitors"
 	Wish      = "wished-name"
+	Told      = "told"
 	Running   = "running"
 	Scrub     = "scrub"
 	Seed      = "seed.toml"

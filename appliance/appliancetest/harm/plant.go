@@ -63,6 +63,7 @@ func leftovers() map[string]leftover {
 		"strangers":     {text: "off\n"},
 		"visitors":      {text: "off\n"},
 		"imports":       {text: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
+		"told":          {text: `{"keeper":"of another circle"}`},
 		"wish":          {text: `{"domain":"hens.invalid","since":"1999-01-01T00:00:00Z"}`},
 		"seed":          {text: "timezone = \"Europe/Berlin\"\n"},
 		"anew":          {text: "an earlier box: everything of the old circle is removed\n"},

@@ -1,0 +1,56 @@
+package appliance
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+
+	"redhen/appliance/alarm"
+	"redhen/appliance/status"
+	"redhen/appliance/words"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+)
+
+func (a *Appliance) newAlarm() *alarm.Alarm {
+	return alarm.New(alarm.Config{
+		Box: a.id, Directory: a.node.Directory, Vault: a.public.vault, Sight: a.watch.Sight, Leader: a.circleLeader, Tongue: a.tongues.Of,
+		Site: a.site, File: filepath.Join(a.cfg.Dir, statedir.Told), Send: a.cfg.Mail, Hour: a.cfg.AlarmHour, Now: a.now, Logger: a.log,
+	})
+}
+
+// Alarm calls people who do not look at the pages.
+func (a *Appliance) Alarm() *alarm.Alarm { return a.alarm }
+
+// site is where the pages are from everywhere, empty while they are not.
+func (a *Appliance) site() string {
+	if names := a.public.domain.Names(); len(names) > 0 && a.public.certs.Has(names[0]) {
+		return "https://" + names[0]
+	}
+	return ""
+}
+
+// notices are what a person's apps show.
+func (a *Appliance) notices(r *http.Request, who ident.AccountID, login string) ([]status.Notice, error) {
+	list, err := a.pages.Notices(r, who, login)
+	return append(list, a.alarm.Notices(who, words.In(r.Context()))...), err
+}
+
+// figures are for those who watch servers: by the password that a keeper made for it, or as for this box's keeper.
+func (a *Appliance) figures(keepersOnly func(http.ResponseWriter, *http.Request) bool) http.Handler {
+	return keepersDoor(func(w http.ResponseWriter, r *http.Request) bool {
+		_, key, _ := r.BasicAuth()
+		return a.alarm.OpensFigures(key) || keepersOnly(w, r)
+	}, status.Metrics(a.watch))
+}
+
+// circleLeader is the box that leads the circle's own records, empty while none does.
+func (a *Appliance) circleLeader(ctx context.Context) ident.BoxID {
+	st, _ := a.node.Status(ctx) // a node that does not answer knows of none
+	for _, s := range st.Shards {
+		if s.Shard == ident.CircleShard && !s.Apart {
+			return s.Leader
+		}
+	}
+	return ""
+}
