@@ -127,7 +127,7 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 func newsFor(v directory.View, box roster.Box, from int, reads uint64) []roster.Change {
 	news := v.Changes(uint64(from), maxNews)
 	for i, c := range news {
-		if c.Kind.Level() > reads || box.Status == roster.StatusParted && uint64(from+i) >= box.Rev {
+		if c.Level() > reads || box.Status == roster.StatusParted && uint64(from+i) >= box.Rev {
 			return news[:i]
 		}
 	}

@@ -165,7 +165,7 @@ func (h *Host) rent(ctx context.Context, r addrbook.Rented, chain [][]byte) {
 func (h *Host) rentOld(ctx context.Context, r addrbook.Rented, chain [][]byte) (time.Time, error) {
 	end := slices.IndexFunc(chain, func(b []byte) bool {
 		c, err := roster.Decode(b)
-		return err == nil && c.Kind.Level() > 1
+		return err == nil && c.Level() > 1
 	})
 	if end < 0 {
 		return time.Time{}, rental.ErrNotAllowed

@@ -15,6 +15,9 @@ import (
 //	Rekey    all boxes of its keeper  this box, and another keeper than Helper, if the circle has two
 //	Inherit  all boxes of its keeper  all other keepers, two at most; the heir is not one of them
 //
+// In a Rekey a box may sign for that other keeper, if it is theirs and no gift: where all have
+// lost their keys, nobody else could.
+//
 // Nobody gets a second word by it: whoever keeps a box already keeps the next under the same key.
 type KeeperBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
@@ -96,6 +99,11 @@ func (b handing) rekeyRule(s *State) (rule, error) {
 		each: []ed25519.PublicKey{b.KeeperKey, b.Box.PublicKey()},
 		keys: s.keepersBut(b.Keeper, b.Helper),
 		n:    min(1, len(s.keepersBut(b.Keeper))),
+	}
+	for box := range s.active() {
+		if !box.Gift && box.Keeper != b.Keeper && box.Keeper != b.Helper {
+			r.keys = append(r.keys, box.ID.PublicKey())
+		}
 	}
 	return r, firstOf(s.mayKeep(b.Box, "", b.KeeperKey), r.possible()) // the key is nobody's yet
 }

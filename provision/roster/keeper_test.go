@@ -42,6 +42,8 @@ func TestWhoGivesABoxAnotherKeeper(t *testing.T) {
 
 		{"box and a third", 3, Rekey, anew, helped, keys{anew.keeper, a.box, c.keeper}, nil},
 		{"box and helper", 3, Rekey, anew, helped, keys{anew.keeper, a.box, b.keeper}, ErrSignature},
+		{"box and the box of a third", 3, Rekey, anew, helped, keys{anew.keeper, a.box, c.box}, nil},
+		{"box and the helper's box", 3, Rekey, anew, helped, keys{anew.keeper, a.box, b.box}, ErrSignature},
 		{"nobody at the box", 3, Rekey, anew, nil, keys{anew.keeper, b.keeper, c.keeper}, ErrSignature},
 		{"not by the new key", 3, Rekey, anew, nil, keys{a.box, b.keeper, c.keeper}, ErrSignature},
 		{"only the helper is left", 2, Rekey, anew, helped, keys{anew.keeper, a.box}, ErrSignature},
@@ -125,4 +127,19 @@ func TestManyKeepersLeaveRoomForTheHeir(t *testing.T) {
 		t.Fatalf("missing %d, then %d: %v", before, after, err)
 	}
 	apply(t, s, whole)
+}
+
+func TestAnotherKeeperSignsATakeoverInstead(t *testing.T) {
+	s, a, b, x := circle(t, 2), someone(1), someone(2), someone(9)
+	by := func(instead ident.AccountID, keys ...ident.Key) Change {
+		lost := []Lost{{Box: b.id(), Rev: b.current(s).Rev}}
+		return NewTakeover(TakeoverBody{Circle: s.Circle(), Box: a.id(), Era: 1, Head: s.Head(), Lost: lost, Time: 6_000, Instead: instead}, keys...)
+	}
+	refused(t, s, by("", a.box, b.keeper), ErrSignature)
+	refused(t, s, by(b.account(), b.keeper), ErrSignature)
+	refused(t, s, by(x.account(), a.box, x.keeper), ErrKeeper)
+	apply(t, s, by(b.account(), a.box, b.keeper))
+	if plain, instead := by("").Level(), by(b.account()).Level(); plain != 1 || instead != 2 {
+		t.Errorf("levels: got %d and %d", plain, instead)
+	}
 }

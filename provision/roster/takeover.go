@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 
@@ -21,6 +22,9 @@ type TakeoverBody struct {
 	Head   [32]byte       `cbor:"4,keyasint"` // State.Head()
 	Lost   []Lost         `cbor:"5,keyasint"` // the boxes that are lost, ascending
 	Time   int64          `cbor:"6,keyasint"`
+	// Instead is another keeper, also of a lost box, who signs for the one of Box: that one has lost
+	// their key with a password, and gets no new one while nothing is decided. It needs level 2.
+	Instead ident.AccountID `cbor:"20,keyasint,omitempty"`
 }
 
 // Lost is a box that a takeover leaves behind as gone, or one that parts.
@@ -82,7 +86,19 @@ func (b TakeoverBody) rule(s *State) (rule, error) {
 			return rule{}, err
 		}
 	}
-	return rule{keys: []ed25519.PublicKey{b.Box.PublicKey(), box.KeeperKey}, n: 2, departure: true}, nil
+	keeper, keeps := s.KeeperKey(cmp.Or(b.Instead, box.Keeper))
+	if !keeps || b.Instead == box.Keeper {
+		return rule{}, ErrKeeper
+	}
+	return rule{keys: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, n: 2, departure: true}, nil
+}
+
+// Level returns the level of formats that a program needs to treat c as this one does.
+func (c Change) Level() uint64 {
+	if b, err := c.TakeoverBody(); err == nil && b.Instead != "" {
+		return 2
+	}
+	return c.Kind.Level()
 }
 
 func (b TakeoverBody) apply(s *State, n uint64) {

@@ -1,6 +1,10 @@
 package directory
 
-import "redhen/provision/ident"
+import (
+	"bytes"
+
+	"redhen/provision/ident"
+)
 
 // newAccount makes an account, and its space when one comes along.
 func (t *txn) newAccount(a Account, space *NewSpace) Code {
@@ -85,6 +89,9 @@ func (t *txn) changeAccount(old, a Account) Code {
 	}
 	a.Devices, a.Created, a.Removed, a.InvitedBy = old.Devices, old.Created, false, old.InvitedBy
 	a.Passkeys, a.Epoch = old.Passkeys, max(a.Epoch, old.Epoch)
+	if !old.KeeperKey.Equal(a.KeeperKey) || len(a.SealedKey) == 0 && !bytes.Equal(old.Password, a.Password) {
+		t.dropFor(a)
+	}
 	t.putAccount(a)
 	return Done
 }
@@ -101,6 +108,7 @@ func (r *RemoveAccount) apply(t *txn) Code {
 	}
 	t.delete(accountNameKey(a.Name))
 	t.delete(nextKeyKey(a.ID))
+	t.dropFor(a)
 	t.meta.Accounts--
 	if t.Level() >= 2 {
 		t.delete(sideKey(a.ID))

@@ -135,6 +135,7 @@ func (b *branch) secrets(a, t Account) {
 	}
 	next := t
 	next.Password, next.Epoch, next.FullName = a.Password, a.Epoch, a.FullName
+	next.SealedKey = nil // the other password opens it
 	if _, keeps := b.theirs.Roster().KeeperKey(a.ID); !keeps || a.KeeperKey.Equal(t.KeeperKey) {
 		next.KeeperKey, next.SealedKey = a.KeeperKey, a.SealedKey
 	}

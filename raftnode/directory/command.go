@@ -90,6 +90,9 @@ type RosterChange struct {
 // the change when they suffice.
 type SignPetition struct {
 	Change roster.Change `cbor:"1,keyasint"`
+	// Waited is the Due of an inheritance that the proposer has seen wait for InheritAfter,
+	// by its own running time. Nothing else completes one, and this never begins one.
+	Waited int64 `cbor:"2,keyasint,omitempty"`
 }
 
 // PutAccount makes an account (If zero) or changes the one whose Version is If.

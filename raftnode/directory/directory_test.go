@@ -230,9 +230,9 @@ func TestApplyIsDeterministic(t *testing.T) {
 	record(m[0], c.admit(m[0], m[1]))
 	record(m[0], c.admit(m[0], m[2]))
 	record(m[1], Command{AddDevice: &AddDevice{m[1].account, Device{ID: "phone", Record: []byte{1}}}})
-	record(m[2], Command{Petition: &SignPetition{c.gone(m[1], m[0])}})
+	record(m[2], Command{Petition: &SignPetition{Change: c.gone(m[1], m[0])}})
 	record(m[2], Command{SetBox: &SetBox{BoxSettings{Given: 5, Reads: 2}}})
-	record(m[2], Command{Petition: &SignPetition{c.gone(m[1], m[2])}})
+	record(m[2], Command{Petition: &SignPetition{Change: c.gone(m[1], m[2])}})
 	record(m[1], Command{Diary: &Entry{What: "too-late", About: map[string]string{"a": "1", "b": "2", "c": "3"}}})
 
 	memory, machine := kv.NewLayer(kv.Empty{}), new(Machine)

@@ -72,7 +72,7 @@ func (c *circle) anyOfLevelOne(dice *rand.Rand, by member, m []member) Command {
 	}
 	switch i := dice.IntN(len(all) + 3); i - len(all) {
 	case 0:
-		return Command{Petition: &SignPetition{c.gone(box, by)}}
+		return Command{Petition: &SignPetition{Change: c.gone(box, by)}}
 	case 1:
 		return Command{Roster: &RosterChange{c.gone(box, m[0], by)}}
 	case 2:

@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"errors"
+	"slices"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -38,10 +39,27 @@ type NextKey struct {
 func (v View) NextKey(id ident.AccountID) (NextKey, bool) {
 	var k NextKey
 	a, _ := v.Account(id)
-	if !v.get(nextKeyKey(id), &k) || k.With != sha256.Sum256(a.Password) {
+	if len(a.SealedKey) > 0 || !v.get(nextKeyKey(id), &k) || k.With != sha256.Sum256(a.Password) {
 		return NextKey{}, false
 	}
 	return k, true
+}
+
+// HasWord reports whether somebody keeps a box, and has the key by which the roster knows them.
+func (v View) HasWord(id ident.AccountID) bool {
+	a, _ := v.Account(id)
+	key, keeps := v.Roster().KeeperKey(id)
+	return keeps && len(a.SealedKey) > 0 && key.Equal(a.KeeperKey)
+}
+
+// WithKey returns an account with the key under which it gets a box. That is its NextKey where
+// it keeps none any more: there is no word left for which anybody would have to vouch.
+func (v View) WithKey(a Account) Account {
+	_, keeps := v.Roster().KeeperKey(a.ID)
+	if next, waits := v.NextKey(a.ID); waits && !keeps {
+		a.KeeperKey, a.SealedKey = next.Key, next.SealedKey
+	}
+	return a
 }
 
 func nextKeyKey(id ident.AccountID) []byte { return textKey(tableNextKeys, string(id)) }
@@ -71,6 +89,7 @@ func (r *ResetKeeper) apply(t *txn) Code {
 	a.Password, a.SealedKey = r.Password, nil
 	a.Epoch++
 	t.putAccount(a)
+	t.dropFor(a)
 	t.put(nextKeyKey(a.ID), NextKey{Key: r.Key, SealedKey: r.SealedKey, Helper: helper, With: sha256.Sum256(r.Password)})
 	return Done
 }
@@ -89,47 +108,67 @@ func (r *ResetKeeper) helper(t *txn) (ident.AccountID, bool) {
 			return "", !box.Gift
 		}
 	}
-	a, _ := t.Account(id)
-	return id, t.keeps(id) && len(a.SealedKey) > 0
+	return id, t.HasWord(id)
 }
 
 // newKeeper returns the account that a change names as keeper, as it is afterwards. The
 // key must be the one that this account's password opens: the chain cannot know that.
 func (t *txn) newKeeper(kind roster.Kind, body roster.KeeperBody) (Account, Code) {
 	a, ok := t.standing(body.Keeper)
-	var next NextKey
-	if ok && kind == roster.Rekey {
-		next, ok = t.NextKey(a.ID)
+	next, waits := t.NextKey(a.ID)
+	if waits { // whether it may take the place of a key in the roster, the roster says
 		a.KeeperKey, a.SealedKey = next.Key, next.SealedKey
 	}
 	switch {
-	case !ok:
+	case !ok, kind == roster.Rekey && !waits:
 		return a, Missing
-	case !a.KeeperKey.Equal(body.KeeperKey) || len(a.SealedKey) == 0 || next.Helper != body.Helper:
+	case !a.KeeperKey.Equal(body.KeeperKey) || len(a.SealedKey) == 0, kind == roster.Rekey && next.Helper != body.Helper:
 		return a, Refused
 	}
 	return a, Done
 }
 
-// followKeeper does to the accounts what a change of the roster asks for, if it gives a box another keeper.
+// followKeeper does to accounts and settings what a change of the roster asks for, if it gives a box another keeper.
 func (t *txn) followKeeper(c roster.Change) Code {
 	body, err := c.KeeperBody()
 	if err != nil {
 		return Done
 	}
 	a, code := t.newKeeper(c.Kind, body)
-	if code == Done && c.Kind == roster.Rekey {
-		t.putAccount(a)
-		t.delete(nextKeyKey(a.ID))
+	if code != Done {
+		return code
 	}
-	return code
+	if _, waits := t.NextKey(a.ID); waits {
+		t.takeKey(a)
+	}
+	for _, b := range t.roster.Boxes() {
+		if b.Handed == uint64(t.roster.Len()) {
+			t.welcome(b.ID, a.ID)
+		}
+	}
+	return Done
 }
 
-// noteKeeper writes into the diary of a box, its keeper by r, and the one whom a change names.
-func (t *txn) noteKeeper(what string, r *roster.State, id ident.BoxID, to ident.AccountID) {
+// takeKey stores an account that has its NextKey for its own.
+func (t *txn) takeKey(a Account) {
+	t.putAccount(a)
+	t.delete(nextKeyKey(a.ID))
+}
+
+// welcome ends what the keeper before decided against the new one, whose own box it is now.
+func (t *txn) welcome(box ident.BoxID, keeper ident.AccountID) {
+	s := t.BoxSettings(box)
+	s.Refuses = slices.DeleteFunc(s.Refuses, func(id ident.AccountID) bool { return id == keeper })
+	delete(s.Refusals, keeper)
+	delete(s.Room, keeper)
+	t.put(boxKey(box), s)
+}
+
+// keeperEntry is a row for the diary about a box, its keeper by r, and the one whom a change names.
+func (t *txn) keeperEntry(what string, r *roster.State, id ident.BoxID, to ident.AccountID) Entry {
 	box, _ := r.Box(id)
 	house, _ := r.House(box.House)
 	was, _ := t.Account(box.Keeper)
 	keeper, _ := t.Account(to)
-	t.note(Entry{What: what, About: map[string]string{"box": box.Name, "house": house.Name, "keeper": keeper.Name, "name": was.Name}})
+	return Entry{What: what, About: map[string]string{"box": box.Name, "house": house.Name, "keeper": keeper.Name, "name": was.Name}}
 }

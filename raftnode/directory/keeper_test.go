@@ -145,19 +145,21 @@ func TestAnHeirWaitsThirtyDaysInWhichALogInEndsIt(t *testing.T) {
 	c.now = body.Time + InheritAfter - 10
 	c.want(Waiting, m[1], signing(all))
 	c.endsWith("heir-named", 1)
-	if got := c.view().Alive(m[1].account); got != nil {
-		t.Errorf("the log-in of another: %v", got)
-	}
-	c.want(Done, m[2], c.view().Alive(m[0].account)[0])
+	c.want(Done, m[2], Alive(m[1].account))
+	c.endsWith("heir-named", 1)
+	late := c.waited()
+	c.want(Done, m[2], Alive(m[0].account))
 	c.endsWith("heir-dropped", 0)
+	c.want(Missing, m[1], late) // by a box that had not heard of it
 
 	c.want(Waiting, m[1], signing(roster.NewInherit(body, heir.keeper)))
 	c.now += InheritAfter
 	c.want(Waiting, m[1], signing(all)) // the days count from here
 	c.now += InheritAfter - 2
-	c.want(Waiting, m[1], signing(all))
-	c.want(Waiting, m[0], signing(all)) // by a clock in the heir's hands
-	c.want(Done, m[1], signing(all))
+	c.want(Waiting, m[1], c.waited())
+	c.want(Waiting, m[0], c.waited())   // by a clock in the heir's hands
+	c.want(Waiting, m[1], signing(all)) // a date alone may be wrong
+	c.want(Done, m[1], c.waited())
 	c.endsWith("box-inherited", 0)
 }
 
@@ -166,7 +168,7 @@ func TestTheOnlyBoxCountsTheDaysItself(t *testing.T) {
 	claim := signing(roster.NewInherit(c.handing(m[0], heir), heir.keeper))
 	c.want(Waiting, m[0], claim)
 	c.now += InheritAfter
-	c.want(Done, m[0], claim)
+	c.want(Done, m[0], c.waited())
 }
 
 func TestClaimsLeaveRoomToSayThatABoxIsGone(t *testing.T) {
@@ -187,4 +189,44 @@ func TestAPartingLeavesACircleThatCanDecide(t *testing.T) {
 	c.want(Done, m[0], atOnce(c.view().Parts()[0]))
 	c.endsWith("box-parted", 0)
 	c.want(Stranger, m[2], Command{SetBox: &SetBox{}})
+}
+
+// waited is what a box proposes that has counted the days of the one petition.
+func (c *circle) waited() Command {
+	p := c.view().Petitions()[0]
+	return Command{Petition: &SignPetition{Change: p.Change, Waited: p.Due}}
+}
+
+func TestWhatIsAskedUnderALostKeyEnds(t *testing.T) {
+	c, m, guest := keepers(t, 3)
+	c.want(Waiting, m[0], signing(roster.NewHand(c.handing(m[0], guest), m[0].keeper)))
+	c.editAccount(member{box: m[0].box, account: guest.account}, func(a *Account) { a.Password = []byte("with the old one") })
+	c.endsWith("account-added", 1)
+	c.editAccount(member{box: m[0].box, account: guest.account}, func(a *Account) { a.KeeperKey = newMember(t, 7).keeper.Public() })
+	c.endsWith("account-added", 0)
+
+	a := m[0]
+	a.keeper = newMember(t, 8).keeper
+	c.want(Done, a, c.reset(a, ""))
+	ask := roster.NewRekey(c.handing(a, a), a.box, a.keeper)
+	c.want(Waiting, a, signing(ask))
+	c.want(NotYours, a, Command{DropPetition: &DropPetition{petitionID(ask), guest.account}})
+	c.want(Done, a, Command{DropPetition: &DropPetition{petitionID(ask), m[1].account}})
+	c.want(Waiting, a, signing(ask))
+	c.want(Done, a, c.reset(a, m[1].account))
+	c.endsWith("account-added", 0)
+}
+
+func TestWhoKeepsNoBoxAnyMoreTakesOneUnderTheNextKey(t *testing.T) {
+	c, m, _ := keepers(t, 3)
+	a := m[0]
+	a.keeper = newMember(t, 8).keeper
+	c.want(Done, m[1], c.reset(a, m[1].account))
+	c.want(Done, m[1], Command{SetBox: &SetBox{Settings: BoxSettings{Reads: 2, Refuses: []ident.AccountID{a.account}}}})
+	c.want(Refused, m[1], atOnce(roster.NewHand(c.handing(m[1], a), m[1].keeper, a.keeper))) // a way round the box and the witness
+	c.want(Done, m[1], atOnce(c.gone(m[0], m[1], m[2])))
+	c.want(Done, m[1], atOnce(roster.NewHand(c.handing(m[1], a), m[1].keeper, a.keeper)))
+	if v := c.view(); !v.HasWord(a.account) || v.HasWord(m[1].account) || len(v.BoxSettings(m[1].id()).Refuses) > 0 {
+		t.Errorf("got %+v, and %+v", c.account(a.account), v.BoxSettings(m[1].id()))
+	}
 }

@@ -33,7 +33,9 @@ func (c *Command) Level() uint64 {
 	case *RosterChange:
 		return a.Change.Kind.Level()
 	case *SignPetition:
-		return a.Change.Kind.Level()
+		return max(a.Change.Kind.Level(), secondIf(a.Waited != 0))
+	case *Takeover:
+		return a.Change.Level()
 	case *ResetKeeper, *DropPetition:
 		return 2
 	case *ChooseSide, *AwaitSide:

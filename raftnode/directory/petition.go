@@ -11,14 +11,17 @@ import (
 
 // InheritAfter is for how many milliseconds a roster.Inherit waits after the last signature
 // that it needs. Meanwhile SignPetition answers Waiting with no Needs; afterwards it makes
-// the change when it is proposed once more, by a box of one of the other keepers, if there
+// the change when it is proposed with Waited, by a box of one of the other keepers, if there
 // are any: the heir may be able to set the other clocks.
 const InheritAfter = 30 * 24 * 60 * 60 * 1000
 
 // DropPetition ends a petition of a kind of level 2. Account has signed it, or is the
-// old or the new keeper in it. Whoever hands its signatures in again begins to wait anew.
+// old or the new keeper in it, or a keeper who may be asked to vouch for it. Whoever hands its
+// signatures in again begins to wait anew.
 type DropPetition struct {
-	ID      [32]byte        `cbor:"1,keyasint"` // Petition.ID
+	// ID is Petition.ID. Zero says that Account is alive, and ends all that takes them for dead: so
+	// a box that was cut off need not know what was asked meanwhile.
+	ID      [32]byte        `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
 }
 
@@ -31,13 +34,14 @@ func petitionID(c roster.Change) [32]byte {
 
 // Alive returns what to propose when a person has logged in: the end of every petition
 // that takes them for dead.
-func (v View) Alive(id ident.AccountID) (list []Command) {
-	for _, p := range v.Petitions() {
-		if old, _ := v.keepersIn(p.Change); p.Change.Kind == roster.Inherit && old == id {
-			list = append(list, Command{DropPetition: &DropPetition{ID: p.ID(), Account: id}})
-		}
-	}
-	return list
+func Alive(id ident.AccountID) Command { return Command{DropPetition: &DropPetition{Account: id}} }
+
+// Claims returns the petitions that take a keeper for dead.
+func (v View) Claims(id ident.AccountID) []Petition {
+	return slices.DeleteFunc(v.Petitions(), func(p Petition) bool {
+		old, _ := v.keepersIn(p.Change)
+		return p.Change.Kind != roster.Inherit || old != id
+	})
 }
 
 // keepersIn returns from whom to whom a change gives a box; nobody, if it does not.
@@ -57,9 +61,11 @@ func (p *SignPetition) apply(t *txn) Code {
 	open := t.get(key, &known)
 	whole, needs, code := t.gather(p.Change, known, open)
 	switch {
+	case p.Waited != 0 && p.Waited != known.Due:
+		return Missing // it was ended meanwhile
 	case code != Done:
 		return code
-	case needs == 0 && kind != roster.Part && (kind != roster.Inherit || t.isDue(known)): // see Parts
+	case needs == 0 && kind != roster.Part && (kind != roster.Inherit || t.isDue(known, p.Waited)): // see Parts
 		return t.change(whole)
 	case !open && t.meta.Petitions >= petitionRoom(kind):
 		return Full
@@ -108,15 +114,20 @@ func (t *txn) awaitHeir(p Petition, whole roster.Change, needs int) int64 {
 		return p.Due
 	}
 	body, _ := whole.KeeperBody() // it was gathered
-	t.noteKeeper("heir-named", t.roster, body.Box, body.Keeper)
+	t.note(t.keeperEntry("heir-named", t.roster, body.Box, body.Keeper))
 	return max(t.cmd.Time, p.Since, body.Time) + InheritAfter
 }
 
-func (t *txn) isDue(p Petition) bool {
-	old, heir := t.keepersIn(p.Change)
+func (t *txn) isDue(p Petition, waited int64) bool {
+	return p.Due > 0 && waited == p.Due && t.cmd.Time >= p.Due && t.Counts(t.cmd.By, p)
+}
+
+// Counts reports whether a box is one of those that count the days of an inheritance.
+func (v View) Counts(box ident.BoxID, p Petition) bool {
+	old, heir := v.keepersIn(p.Change)
 	other := func(b roster.Box) bool { return b.Keeper != old && b.Keeper != heir }
-	by, _ := t.roster.Box(t.cmd.By)
-	return p.Due > 0 && t.cmd.Time >= p.Due && (other(by) || !slices.ContainsFunc(t.roster.Members(), other))
+	by, _ := v.Roster().Box(box)
+	return other(by) || !slices.ContainsFunc(v.Roster().Members(), other)
 }
 
 func (d *DropPetition) check() error { return checkHexID(string(d.Account)) }
@@ -124,18 +135,47 @@ func (d *DropPetition) check() error { return checkHexID(string(d.Account)) }
 func (d *DropPetition) apply(t *txn) Code {
 	var p Petition
 	a, ok := t.standing(d.Account)
-	if !ok || !t.get(petitionKey(d.ID), &p) {
+	switch {
+	case ok && d.ID == [32]byte{}:
+		for _, claim := range t.Claims(a.ID) {
+			t.withdraw(claim, a)
+		}
+		return Done
+	case !ok || !t.get(petitionKey(d.ID), &p):
 		return Missing
-	}
-	old, next := t.keepersIn(p.Change)
-	if p.Change.Kind.Level() < 2 || a.ID != old && a.ID != next && !p.Change.SignedBy(a.KeeperKey) {
+	case !t.mayDrop(p, a):
 		return NotYours
 	}
-	if body, err := p.Change.KeeperBody(); err == nil && p.Due != 0 {
-		t.noteKeeper("heir-dropped", t.roster, body.Box, next)
-	}
-	t.dropPetition(p)
+	t.withdraw(p, a)
 	return Done
+}
+
+func (t *txn) mayDrop(p Petition, a Account) bool {
+	old, next := t.keepersIn(p.Change)
+	kind := p.Change.Kind
+	vouches := (kind == roster.Rekey || kind == roster.Inherit) && t.keeps(a.ID)
+	return kind.Level() > 1 && (a.ID == old || a.ID == next || vouches || p.Change.SignedBy(a.KeeperKey))
+}
+
+// withdraw drops a petition because of a person. The diary tells of an inheritance that all had
+// signed, or that was asked for while its keeper lives.
+func (t *txn) withdraw(p Petition, by Account) {
+	t.dropPetition(p)
+	body, _ := p.Change.KeeperBody()
+	if old, heir := t.keepersIn(p.Change); p.Change.Kind == roster.Inherit && (p.Due != 0 || by.ID == old) {
+		e := t.keeperEntry("heir-dropped", t.roster, body.Box, heir)
+		e.About["by"] = by.Name
+		t.note(e)
+	}
+}
+
+// dropFor drops what would give a box to an account under a key that its password opens no more.
+func (t *txn) dropFor(a Account) {
+	for _, p := range t.Petitions() {
+		if _, next := t.keepersIn(p.Change); next == a.ID {
+			t.withdraw(p, a)
+		}
+	}
 }
 
 // dropPetitions drops those that no signature can complete in the new roster;

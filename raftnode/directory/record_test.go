@@ -323,19 +323,19 @@ func TestAPetitionGathersKeepers(t *testing.T) {
 	whole := c.gone(m[2], m[0], m[1])
 	one, two := c.gone(m[2], m[0]), c.gone(m[2], m[1])
 	c.want(Refused, m[0], Command{Roster: &RosterChange{one}})
-	out := c.want(Waiting, m[0], Command{Petition: &SignPetition{one}})
+	out := c.want(Waiting, m[0], Command{Petition: &SignPetition{Change: one}})
 	if out.Needs != 1 || len(c.view().Petitions()) != 1 {
 		t.Errorf("needs %d more, %d petitions", out.Needs, len(c.view().Petitions()))
 	}
-	c.want(Waiting, m[0], Command{Petition: &SignPetition{one}})                // the same keeper again
-	c.want(Refused, m[0], Command{Petition: &SignPetition{c.gone(m[2], m[2])}}) // not the box's own keeper
-	c.want(Invalid, m[0], Command{Petition: &SignPetition{c.admission(m[0], newMember(t, 9))}})
-	c.want(Done, m[1], Command{Petition: &SignPetition{two}})
+	c.want(Waiting, m[0], Command{Petition: &SignPetition{Change: one}})                // the same keeper again
+	c.want(Refused, m[0], Command{Petition: &SignPetition{Change: c.gone(m[2], m[2])}}) // not the box's own keeper
+	c.want(Invalid, m[0], Command{Petition: &SignPetition{Change: c.admission(m[0], newMember(t, 9))}})
+	c.want(Done, m[1], Command{Petition: &SignPetition{Change: two}})
 	v := c.view()
 	if v.Roster().Active(m[2].id()) || len(v.Petitions()) != 0 || v.readMeta().Petitions != 0 {
 		t.Error("the box is still a member, or the petition still open")
 	}
-	c.want(Refused, m[1], Command{Petition: &SignPetition{whole}}) // it is gone already
+	c.want(Refused, m[1], Command{Petition: &SignPetition{Change: whole}}) // it is gone already
 }
 
 func TestOnlyPetitionsThatCanSucceedAreKept(t *testing.T) {
@@ -344,11 +344,11 @@ func TestOnlyPetitionsThatCanSucceedAreKept(t *testing.T) {
 		change := c.gone(m[3], m[0])
 		body, _ := change.GoneBody()
 		body.Time = int64(i)
-		c.want(Waiting, m[0], Command{Petition: &SignPetition{roster.NewGone(body, m[0].keeper)}})
+		c.want(Waiting, m[0], Command{Petition: &SignPetition{Change: roster.NewGone(body, m[0].keeper)}})
 	}
-	c.want(Full, m[0], Command{Petition: &SignPetition{c.gone(m[2], m[0])}})
+	c.want(Full, m[0], Command{Petition: &SignPetition{Change: c.gone(m[2], m[0])}})
 	c.want(Done, m[0], Command{Roster: &RosterChange{c.gone(m[3], m[0], m[1])}})
-	c.want(Waiting, m[0], Command{Petition: &SignPetition{c.gone(m[2], m[0])}})
+	c.want(Waiting, m[0], Command{Petition: &SignPetition{Change: c.gone(m[2], m[0])}})
 	if n := len(c.view().Petitions()); n != 1 {
 		t.Errorf("%d petitions, want 1", n)
 	}

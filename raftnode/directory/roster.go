@@ -102,7 +102,7 @@ func (t *txn) noteRoster(k roster.Kind, old, next *roster.State) {
 		case was.Status != b.Status || was.Name != b.Name:
 			t.note(boxEntry(k, old, next, b))
 		case was.Handed != b.Handed && next.Active(b.ID):
-			t.noteKeeper(diaryCode(k), old, b.ID, b.Keeper)
+			t.note(t.keeperEntry(diaryCode(k), old, b.ID, b.Keeper))
 		}
 	}
 	for _, h := range next.Houses() {
@@ -201,6 +201,10 @@ func (t *txn) admitKeeper(a *Admit, body roster.AdmitBody) Code {
 		known, ok := t.standing(body.Keeper)
 		if !ok {
 			return Missing
+		}
+		if next := t.WithKey(known); !known.KeeperKey.Equal(body.KeeperKey) && next.KeeperKey.Equal(body.KeeperKey) {
+			known = next
+			t.takeKey(known)
 		}
 		keeper = &known
 	}
