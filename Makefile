@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients apps phone name day alarm damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -127,9 +127,6 @@ name: ## a public name in a small internet: a name server, an authority, a brows
 day: ## a circle in 24 simulated hours, at night every home gets another address; the check has the night alone
 	$(GO) test -count=1 -v -timeout 60m -run '^TestANightOfReconnects$$' ./appliance/appliancetest/ -day | grep -vE '^=== '
 
-alarm: ## the messages to keepers with whole boxes, through a simulated hour and day of their true length
-	$(GO) test -count=1 -timeout 30m -run '^(TestTwoMessagesForAHouseThatBurns|TestAHouseWithoutALeaderTellsItsKeeperOnce)$$' ./appliance/appliancetest/ -hour 1h
-
 damage: ## the table of damage in raftnode/DESIGN.md: every cell in simulated time, every row with real boxes
 	GOGC=400 TMPDIR=$(SIMTMP) $(GO) test -count=1 -timeout 30m -run '^TestTheTableOfDamage$$' ./appliance/appliancetest/ -cells all
 	$(GO) test -count=1 -timeout 30m -run '^TestTheTableOfDamage$$' ./cmd/redhen/clients/ -rows
@@ -182,7 +179,7 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm alarm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most

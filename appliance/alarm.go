@@ -4,18 +4,28 @@ import (
 	"context"
 	"net/http"
 	"path/filepath"
+	"time"
 
 	"redhen/appliance/alarm"
 	"redhen/appliance/status"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/raftnode/directory"
 )
 
 func (a *Appliance) newAlarm() *alarm.Alarm {
 	return alarm.New(alarm.Config{
-		Box: a.id, Directory: a.node.Directory, Vault: a.public.vault, Sight: a.watch.Sight, Leader: a.circleLeader, Tongue: a.tongues.Of,
+		Box: a.id, Vault: a.public.vault, Leader: a.circleLeader, Tongue: a.tongues.Of,
 		Site: a.site, File: filepath.Join(a.cfg.Dir, statedir.Told), Send: a.cfg.Mail, Hour: a.cfg.AlarmHour, Now: a.now, Logger: a.log,
+		Sight: func(ctx context.Context, fresh time.Duration) (alarm.Sight, error) { return a.watch.Sight(ctx, fresh) },
+		Circle: func() (c alarm.Circle, err error) {
+			err = a.node.Directory(func(v directory.View) error {
+				c = alarm.ReadCircle(v, a.id)
+				return v.Err()
+			})
+			return c, err
+		},
 	})
 }
 

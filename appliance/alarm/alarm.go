@@ -18,7 +18,6 @@ import (
 	"redhen/appliance/vault"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
 )
 
 // Vault keeps small secrets at every house.
@@ -30,16 +29,23 @@ type Vault interface {
 
 var _ Vault = (*vault.Vault)(nil)
 
+// Sight is what a box has seen at one moment.
+type Sight interface {
+	Tell(*words.Words) (status.Report, []status.Alarm)
+}
+
+var _ Sight = status.Sight{}
+
 // Send hands a letter to a server, as mail.Send does.
 type Send func(context.Context, mail.Server, mail.Letter) error
 
 // Config is what an Alarm stands on. All but the last group is needed.
 type Config struct {
-	Box       ident.BoxID
-	Directory func(func(directory.View) error) error
-	Vault     Vault
-	// Sight is (*status.Watch).Sight.
-	Sight func(ctx context.Context, fresh time.Duration) (status.Sight, error)
+	Box    ident.BoxID
+	Circle func() (Circle, error)
+	Vault  Vault
+	// Sight is what the box sees now, or saw less than fresh ago.
+	Sight func(ctx context.Context, fresh time.Duration) (Sight, error)
 	// Leader is the box that leads the circle's records, empty while there is none.
 	Leader func(context.Context) ident.BoxID
 	// Tongue is the language that a person chose, nil when they chose none.

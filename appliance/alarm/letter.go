@@ -34,7 +34,7 @@ func (a *Alarm) letter(t telling, p person, n news) mail.Letter {
 		}
 		parts = append(parts, strings.Join(lines, "\n"))
 	}
-	calm := t.report.Mine(w, p.Name, p.keeper)
+	calm := t.report.Mine(w, p.Login, p.Keeper)
 	parts = append(parts, w.Say("alarm.now", "text", strings.TrimSpace(calm.Text+" "+calm.Note)))
 	return a.envelope(w, t.report.Circle, t.report.House, mail.Letter{
 		To: p.address.Mail, Subject: subject, Text: strings.Join(parts, "\n\n"), ID: fmt.Sprintf("%x", id.Sum(nil)[:16]),

@@ -12,16 +12,12 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
-	"redhen/provision/roster"
-	"redhen/raftnode/directory"
 )
 
 // person is somebody who can be told: by mail, or in an app.
 type person struct {
-	directory.Account
+	Person
 	address Address
-	keeper  bool // of any box
-	here    bool // of this one
 }
 
 // failure is since when letters to somebody are not taken, and when that was tried last.
@@ -29,7 +25,11 @@ type failure struct{ first, last time.Time }
 
 // look tells whoever must be told now.
 func (a *Alarm) look(ctx context.Context) error {
-	people, err := a.people()
+	circle, err := a.cfg.Circle()
+	if err != nil {
+		return err
+	}
+	people, err := a.people(circle)
 	if err != nil || len(people) == 0 {
 		a.seen = watch{}
 		return err
@@ -50,12 +50,12 @@ func (a *Alarm) look(ctx context.Context) error {
 	case a.unled.IsZero():
 		a.unled = time.Now()
 	}
-	speaks := a.speaks(leader, r.telling(words.English()).report)
+	speaks := a.speaks(leader, circle, r.telling(words.English()).report)
 	if leader != "" && !speaks {
 		clear(a.unsaved) // another one goes on from what is noted
 	}
 	for _, p := range people {
-		if p.here {
+		if p.Here {
 			err = errors.Join(err, r.tellOwn(ctx, p))
 		}
 		if speaks {
@@ -65,49 +65,34 @@ func (a *Alarm) look(ctx context.Context) error {
 	return err
 }
 
-func (a *Alarm) people() (list []person, err error) {
-	err = a.cfg.Directory(func(v directory.View) error {
-		r := v.Roster()
-		if r == nil {
-			return nil
+func (a *Alarm) people(c Circle) (list []person, err error) {
+	for _, p := range c.People {
+		address, err := a.Address(p.ID)
+		if err != nil {
+			return nil, err
 		}
-		self, _ := r.Box(a.cfg.Box)
-		for _, acc := range v.Accounts() {
-			keeps := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
-			list = append(list, person{Account: acc, keeper: keeps || acc.ID == self.Keeper, here: acc.ID == self.Keeper})
-		}
-		return v.Err()
-	})
-	for i, p := range list {
-		if err == nil {
-			list[i].address, err = a.Address(p.ID)
+		if address.Mail != "" || p.Apps {
+			list = append(list, person{p, address})
 		}
 	}
-	return slices.DeleteFunc(list, func(p person) bool { return p.Removed || p.address.Mail == "" && len(p.Devices) == 0 }), err
+	return list, nil
 }
 
-// speaks reports whether this box tells for the circle. For a leader of the first release, which tells nobody,
-// the first of the later ones in reach does.
-func (a *Alarm) speaks(leader ident.BoxID, r status.Report) (yes bool) {
-	if leader == "" || leader == a.cfg.Box {
-		return leader != ""
+// speaks reports whether this box tells for the circle. For an old leader, the first of the other boxes in reach does.
+func (a *Alarm) speaks(leader ident.BoxID, c Circle, r status.Report) bool {
+	if !slices.Contains(c.Old, leader) || leader == a.cfg.Box {
+		return leader == a.cfg.Box
 	}
-	_ = a.cfg.Directory(func(v directory.View) error { // who cannot read it does not speak
-		old := func(id ident.BoxID) bool {
-			return slices.ContainsFunc(v.Behind(2), func(b roster.Box) bool { return b.ID == id })
-		}
-		yes = old(leader) && !slices.ContainsFunc(r.Houses, func(h status.House) bool {
-			return slices.ContainsFunc(h.Boxes, func(b status.Box) bool { return b.ID < a.cfg.Box && b.Reached.How != status.Away && !old(b.ID) })
-		})
-		return nil
-	})
-	return yes
+	before := func(b status.Box) bool {
+		return b.ID < a.cfg.Box && b.Reached.How != status.Away && !slices.Contains(c.Old, b.ID)
+	}
+	return !slices.ContainsFunc(r.Houses, func(h status.House) bool { return slices.ContainsFunc(h.Boxes, before) })
 }
 
 // round is one look.
 type round struct {
 	*Alarm
-	sight status.Sight
+	sight Sight
 	in    map[*words.Words]telling
 }
 
@@ -138,7 +123,7 @@ func (r *round) tellForAll(ctx context.Context, p person) error {
 	if !ok {
 		before = noted
 	}
-	then, err := r.tell(ctx, p, before, r.toldHere(p.ID), func(al status.Alarm) bool { return !al.Own && al.Concerns(p.Name, p.keeper) })
+	then, err := r.tell(ctx, p, before, r.toldHere(p.ID), func(al status.Alarm) bool { return !al.Own && al.Concerns(p.Login, p.Keeper) })
 	if !reflect.DeepEqual(then, noted) {
 		r.unsaved[p.ID] = then
 		if err := r.put(ctx, toldName(p.ID), then); err != nil {

@@ -14,7 +14,6 @@ import (
 	"redhen/appliance/vault"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
 )
 
 // ErrOften says that somebody has had many letters sent for trial within the hour.
@@ -52,14 +51,9 @@ func (a *Alarm) Post() (p Post, err error) {
 }
 
 // Exposed reports whether a box that was stolen or has parted knows the password of the mail server.
-func (a *Alarm) Exposed(p Post) (yes bool) {
-	_ = a.cfg.Directory(func(v directory.View) error { // without it, nobody is known to be out
-		for _, b := range v.Roster().Boxes() {
-			yes = yes || p.Password != "" && b.Status.ShutOut() && b.Rev > p.Roster
-		}
-		return nil
-	})
-	return yes
+func (a *Alarm) Exposed(p Post) bool {
+	c, _ := a.cfg.Circle() // without it, nobody is known to be out
+	return p.Password != "" && c.ShutOut > p.Roster
 }
 
 // Address returns where a person is told.
@@ -83,8 +77,8 @@ func (a *Alarm) SetPost(ctx context.Context, by ident.AccountID, s mail.Server) 
 	if err != nil {
 		return err
 	}
-	p := Post{Server: s, By: by}
-	if err := a.cfg.Directory(func(v directory.View) error { p.Roster = uint64(v.Roster().Len()); return nil }); err != nil {
+	c, err := a.cfg.Circle()
+	if err != nil {
 		return err
 	}
 	if to.Mail == "" {
@@ -93,7 +87,7 @@ func (a *Alarm) SetPost(ctx context.Context, by ident.AccountID, s mail.Server) 
 	if err := a.try(ctx, by, s, to.Mail); err != nil {
 		return err
 	}
-	return a.put(ctx, postName, p)
+	return a.put(ctx, postName, Post{s, by, c.Changes})
 }
 
 // DropPost has the circle send no mail.
@@ -128,17 +122,12 @@ func (a *Alarm) try(ctx context.Context, who ident.AccountID, s mail.Server, to 
 	if !a.mayTry(who) {
 		return ErrOften
 	}
-	var circle, house string
-	if err := a.cfg.Directory(func(v directory.View) error {
-		self, _ := v.Roster().Box(a.cfg.Box)
-		h, _ := v.Roster().House(self.House)
-		circle, house = v.Roster().Name(), h.Name
-		return nil
-	}); err != nil {
+	c, err := a.cfg.Circle()
+	if err != nil {
 		return err
 	}
 	w := words.In(ctx)
-	return a.cfg.Send(ctx, s, a.envelope(w, circle, house, mail.Letter{To: to, Subject: w.Say("alarm.trial"), Text: w.Say("alarm.trial.text"), ID: rand.Text()}))
+	return a.cfg.Send(ctx, s, a.envelope(w, c.Name, c.House, mail.Letter{To: to, Subject: w.Say("alarm.trial"), Text: w.Say("alarm.trial.text"), ID: rand.Text()}))
 }
 
 func (a *Alarm) mayTry(who ident.AccountID) bool {
@@ -173,17 +162,11 @@ func (a *Alarm) HasFiguresKey(who ident.AccountID) bool {
 }
 
 // OpensFigures reports whether a password is that of somebody who keeps a box.
-func (a *Alarm) OpensFigures(key string) (yes bool) {
-	var keepers []ident.AccountID
-	_ = a.cfg.Directory(func(v directory.View) error { // without it, nobody is a keeper
-		for _, b := range v.Roster().Members() {
-			keepers = append(keepers, b.Keeper)
-		}
-		return nil
-	})
+func (a *Alarm) OpensFigures(key string) bool {
+	c, _ := a.cfg.Circle() // without it, nobody is a keeper
 	sum := sha256.Sum256([]byte(key))
-	return slices.ContainsFunc(keepers, func(who ident.AccountID) bool {
-		kept, err := a.cfg.Vault.Get(figuresName(who))
-		return err == nil && subtle.ConstantTimeCompare(kept, sum[:]) == 1
+	return slices.ContainsFunc(c.People, func(p Person) bool {
+		kept, err := a.cfg.Vault.Get(figuresName(p.ID))
+		return p.Keeper && err == nil && subtle.ConstantTimeCompare(kept, sum[:]) == 1
 	})
 }

@@ -2,7 +2,6 @@ package appliancetest_test
 
 import (
 	"context"
-	"flag"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +15,8 @@ import (
 	"redhen/provision/ident"
 )
 
-var alarmHour = flag.Duration("hour", 12*time.Second, "how long an hour is for those who call keepers")
+// alarmHour is an hour for those who call keepers: a whole day of whole boxes takes minutes. Package alarm has the true one.
+const alarmHour = 12 * time.Second
 
 // mailbox is the mail server of a world.
 type mailbox struct {
@@ -57,7 +57,7 @@ type called struct {
 func newCalled(t *testing.T, keepers ...string) *called {
 	time.Sleep(30 * 365 * 24 * time.Hour) // to a date that boxes believe
 	c := &called{ids: map[string]ident.AccountID{}}
-	c.World = appliancetest.New(t, appliancetest.Config{Mail: c.send, AlarmHour: *alarmHour})
+	c.World = appliancetest.New(t, appliancetest.Config{Mail: c.send, AlarmHour: alarmHour})
 	oak := c.Box("oak", "Oak Street", c.Net.Spot())
 	oak.Found("Henhouse", "ada")
 	for i, keeper := range keepers {
@@ -85,7 +85,7 @@ func newCalled(t *testing.T, keepers ...string) *called {
 	return c
 }
 
-func hours(n float64) { time.Sleep(time.Duration(n * float64(*alarmHour))) }
+func hours(n float64) { time.Sleep(time.Duration(n * float64(alarmHour))) }
 
 // has ends the test unless the subjects of a person's letters are as many, and have these words.
 func (c *called) has(login string, subjects ...string) {
@@ -138,7 +138,7 @@ func TestAHouseWithoutALeaderTellsItsKeeperOnce(t *testing.T) {
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
 		c.setDown(true)
 		mill.Burn()
-		c.Until("the page tells of mail that is not sent", 5**alarmHour, func() bool { return oak.Alarm().Trouble(c.ids["ada"]) == mail.Unreached })
+		c.Until("the page tells of mail that is not sent", 5*alarmHour, func() bool { return oak.Alarm().Trouble(c.ids["ada"]) == mail.Unreached })
 		c.setDown(false)
 		hours(1)
 		c.has("ada", "No other house is in reach from Oak Street")
