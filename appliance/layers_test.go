@@ -72,7 +72,7 @@ func TestLayersGoOneWay(t *testing.T) {
 // rooms lists the packages of raftnode. Each imports only those before it; their tests are free.
 func rooms() []string {
 	return strings.Fields(`vfs uptime transport kv raftlog chunk manifest placement member catalog directory entry
-		journal outbox disk recovery peer exchange tally scrub garbage . raftnodetest`)
+		journal outbox disk recovery peer exchange tally ration scrub garbage . raftnodetest`)
 }
 
 // roomOf returns the place of a package among the rooms: -1 for an unknown one, and false outside raftnode.

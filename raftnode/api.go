@@ -105,16 +105,15 @@ func (n *Node) Space(id ident.ShardID) *Space {
 	return n.spaces.Space(id)
 }
 
-// Sizes returns the bytes of each space that a box holds, this box too, as it told last: files,
-// older versions and what was removed, rounded up by at most 1 MiB or a sixteenth. A box
-// that was not heard since the start is missing, and all are below level 2.
-func (n *Node) Sizes() map[ident.BoxID]map[ident.ShardID]int64 {
-	return n.tallies.Sizes(n.cfg.Box, n.peers.Others())
-}
+// Allowances returns the room of each person; of nobody below level 2.
+func (n *Node) Allowances() map[ident.AccountID]Allowance { return n.rations.Allowances() }
 
-// Free returns for how many more bytes this box has room, and each other one that says so in time.
+// Lacks returns the boxes that would get a copy of a space if they had room; none below level 2.
+func (n *Node) Lacks() []placement.Lack { return n.planner.Lacks() }
+
+// Free returns for how many more bytes the disk of this box has room, and that of each other one that says so in time.
 func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.room.askFree(ctx, n.peers.Others(), 0)
+	free := n.room.askFree(ctx, n.peers.Others(), freeCall{})
 	free[n.cfg.Box] = n.cfg.Chunks.Free()
 	return free
 }

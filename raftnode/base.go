@@ -18,6 +18,7 @@ import (
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/member"
 	"redhen/raftnode/peer"
+	"redhen/raftnode/ration"
 	"redhen/raftnode/recovery"
 	"redhen/raftnode/tally"
 )
@@ -37,6 +38,7 @@ type base struct {
 	replicas replicas
 	circle   *circle
 	contents *contents
+	rations  *rations
 	health   *health
 	mail     *mail // the loop's
 	on       events
@@ -78,6 +80,7 @@ func newBase(cfg Config) (b *base, err error) {
 	b.tallies = tally.New(b.boot)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circle, b.contents = &circle{base: b, news: make(chan struct{})}, &contents{b}
+	b.rations = &rations{b, ration.New(cfg.Chunks)}
 	b.health = &health{
 		log: b.log, troubles: map[ident.ShardID]error{}, mends: map[ident.ShardID]mends{}, branches: map[ident.ShardID]entry.Position{},
 	}
@@ -85,7 +88,10 @@ func newBase(cfg Config) (b *base, err error) {
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: b.circle, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{Directory: &b.machine, HouseOf: b.peers.HouseOf},
 	}
-	b.exchange, err = exchange.New(exchange.Config{Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now})
+	b.exchange, err = exchange.New(exchange.Config{
+		Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now,
+		Keep: b.rations.keep, Hears: func(box ident.BoxID) bool { return b.circle.levelOf(box) >= 2 },
+	})
 	return b, err
 }
 

@@ -39,6 +39,7 @@ type Config struct {
 	SweepEvery   time.Duration    // garbage is looked for so often; 0: 6 hours
 	GarbageAfter time.Duration    // running time for which nothing must need a chunk; 0: 7 days
 	EndedFor     time.Duration    // running time after which an ended space is removed for good; 0: 30 days
+	KeepersPart  int64            // one byte in so many of the disk is its keeper's alone; 0: none
 }
 
 // What stands for the zero values of Config.

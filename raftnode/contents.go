@@ -8,6 +8,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/exchange"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 )
@@ -44,8 +45,8 @@ func (cs *contents) isHere(ctx context.Context, c manifest.Content) bool {
 }
 
 // lacksRoomFor reports whether a content is not here, and no more of it fits.
-func (cs *contents) lacksRoomFor(c manifest.Content) bool {
-	return cs.cfg.Chunks.Lacks(min(c.Size, chunk.Size)) > 0 && !(cs.hasAll(c.Chunks) && cs.hasBytes(&c))
+func (cs *contents) lacksRoomFor(space ident.ShardID, c manifest.Content) bool {
+	return cs.rations.left(space).Lacks(min(c.Size, chunk.Size)) > 0 && !(cs.hasAll(c.Chunks) && cs.hasBytes(&c))
 }
 
 // getLocal reads a chunk of this box.
@@ -104,11 +105,11 @@ func (cs *contents) walkState(ctx context.Context, state *kv.Store, tell func(ch
 	return nil
 }
 
-// bring fetches the chunks of a list that are not here.
-func (cs *contents) bring(ctx context.Context, from []ident.BoxID, hs []chunk.Hash) error {
+// bring fetches the chunks of a space that are not here.
+func (cs *contents) bring(ctx context.Context, space ident.ShardID, from []ident.BoxID, hs []chunk.Hash) error {
 	missing := slices.DeleteFunc(slices.Clone(hs), cs.cfg.Chunks.Has)
 	if len(missing) == 0 {
 		return nil
 	}
-	return cs.exchange.Fetch(ctx, from, missing, func(chunk.Hash) {})
+	return cs.exchange.Fetch(exchange.For(ctx, space), from, missing, func(chunk.Hash) {})
 }

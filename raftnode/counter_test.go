@@ -43,7 +43,11 @@ func TestSizesAreToldAtLevelTwoAndOnlyWhenTheyAreNews(t *testing.T) {
 		c.Mesh.SetFilter(func(_, _ ident.BoxID, frame []byte) bool {
 			return !hasTally(frame) || told.Add(1) > 0 && !lose.Load()
 		})
-		a, b, space := c.Box("a"), c.Box("b"), newSpace(t, ctx, c, 3)
+		a, b := c.Box("a"), c.Box("b")
+		a.SetRoom(1 << 30)
+		space, err := a.NewSpaceOf(ctx, "files", 1) // b knows of it what it is told
+		allWell(t, err)
+		waitVoters(t, ctx, c, space, 1)
 		allWell(t, a.Reads(ctx, 2), b.Reads(ctx, 2)) // they may still go back
 		mustPut(t, ctx, a, space, "small", pattern(10))
 		time.Sleep(70 * time.Second)
@@ -53,26 +57,25 @@ func TestSizesAreToldAtLevelTwoAndOnlyWhenTheyAreNews(t *testing.T) {
 		settles := func(when string, want int64) {
 			t.Helper()
 			time.Sleep(15 * time.Second)
-			for _, of := range c.All() {
-				if got := b.Node.Sizes()[of.Key.BoxID()]; len(got) != 1 || got[space] != want {
-					t.Errorf("%s: %s holds %v, want %d", when, of.Name, got, want)
-				}
+			if got := b.Node.Allowances()[a.Account].Takes; got != want {
+				t.Errorf("%s: %d bytes are known of, want %d", when, got, want)
 			}
 			told.Store(0)
+			a.SetRoom(1<<30 - want) // other programs use the disk, too
 			if time.Sleep(10 * time.Second); told.Load() != 0 {
 				t.Errorf("%s: %d idle beats have grown", when, told.Load())
 			}
 		}
 		allWell(t, c.Rise(ctx, 2))
-		settles("at level 2", 1<<20)
+		settles("at level 2", 10)
 		lose.Store(true)
 		mustPut(t, ctx, a, space, "small", pattern(1<<20)) // the older version counts
 		time.Sleep(3 * time.Second)
 		lose.Store(false)
-		settles("after lost beats", 2<<20)
+		settles("after lost beats", 10+1<<20)
 		b.Crash()
 		allWell(t, b.Start())
-		settles("after a restart", 2<<20)
+		settles("after a restart", 10+1<<20)
 	})
 }
 

@@ -232,12 +232,12 @@ func (m *missing) fetch(ctx context.Context, o wanted) error {
 	if o.old && r.on.roomPromised() {
 		return chunk.ErrFull
 	}
-	if o.old && r.contents.lacksRoomFor(o.content) { // else it would cross the line again and again
+	if o.old && r.contents.lacksRoomFor(r.Shard, o.content) { // else it would cross the line again and again
 		return chunk.ErrFull
 	}
 	from := r.circle.sources(m.rep.Shard, o.holders)
 	if o.content.Depth > 0 { // first those that list the others
-		if err := r.contents.bring(ctx, from, o.content.Chunks); err != nil {
+		if err := r.contents.bring(ctx, r.Shard, from, o.content.Chunks); err != nil {
 			return err
 		}
 	}
@@ -247,13 +247,13 @@ func (m *missing) fetch(ctx context.Context, o wanted) error {
 			return err
 		}
 		if batch = append(batch, h); len(batch) == fetchBatch {
-			if err := r.contents.bring(ctx, from, batch); err != nil {
+			if err := r.contents.bring(ctx, r.Shard, from, batch); err != nil {
 				return err
 			}
 			batch = batch[:0]
 		}
 	}
-	return r.contents.bring(ctx, from, batch)
+	return r.contents.bring(ctx, r.Shard, from, batch)
 }
 
 // replaced is told that a snapshot took the place of a replica's state.

@@ -60,6 +60,7 @@ func Open(cfg Config) (*Node, error) {
 	}
 	n.upkeep.open()
 	n.counter.open()
+	n.rations.guess()
 	n.serve()
 	return n, nil
 }
@@ -77,7 +78,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.counter = &counter{b, n.copies}
 	n.spaces = newSpaces(b, n.loop, n.settler, n.diary)
 	n.branches = &branches{base: b, settler: n.settler, planner: n.planner, copies: n.copies, spaces: n.spaces}
-	n.roots = &roots{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches}
+	n.roots = &roots{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, bygone: map[ident.ShardID]ident.ReplicaID{}}
 	n.upkeep = &upkeep{base: b, roots: n.roots}
 	n.room = newRoom(b, n.diary, n.spaces, n.roots, n.upkeep)
 	n.reporter = &reporter{b, n.loop, n.spaces, n.branches, n.upkeep}
@@ -136,6 +137,7 @@ func (n *Node) serve() {
 	peer.Serve(n.line, serviceStatus, n.reporter.serve)
 	peer.Serve(n.line, serviceVouch, n.healer.serveVouch)
 	peer.ServeList(n.line, serviceRelied, n.roots.serveRelied)
+	peer.ServeList(n.line, serviceKeeps, n.roots.serveKeeps)
 	peer.ServeList(n.line, serviceFree, n.room.serveFree)
 	peer.ServeList(n.line, serviceRoom, n.room.serve)
 	peer.ServeList(n.line, serviceWeigh, n.spaces.serveWeigh)
@@ -164,6 +166,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.spaces.keepTidy)
 	n.spawn(n.steward.watchEnded)
 	n.spawn(n.room.keepClearing)
+	n.spawn(n.room.keepCounting)
 	n.spawn(n.diary.run)
 	n.upkeep.start()
 	return n.loop.run(ctx)

@@ -55,6 +55,7 @@ func (pl *planner) plan(ctx context.Context) error {
 	versions := map[ident.ShardID]uint64{}
 	err := pl.circle.Directory(func(v directory.View) error {
 		boxes, spaces := planInput(v, versions)
+		pl.addRoom(v, boxes, spaces)
 		changes = withoutVotes(v, boxes, spaces, placement.Plan(boxes, spaces))
 		return nil
 	})

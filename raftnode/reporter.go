@@ -40,6 +40,7 @@ func (rp *reporter) Status(ctx context.Context) (Status, error) {
 	for _, id := range slices.Sorted(maps.Keys(shards)) {
 		st.Shards = append(st.Shards, shards[id])
 	}
+	rp.rations.addTo(&st)
 	return st, nil
 }
 
@@ -176,6 +177,10 @@ func (rp *reporter) CircleStatus(ctx context.Context) ([]Status, error) {
 	return list, nil
 }
 
-func (rp *reporter) serve(ctx context.Context, _ ident.BoxID, _ struct{}) (Status, error) {
-	return rp.Status(ctx)
+func (rp *reporter) serve(ctx context.Context, from ident.BoxID, _ struct{}) (Status, error) {
+	st, err := rp.Status(ctx)
+	if rp.circle.levelOf(from) < 2 {
+		st.withoutRoom()
+	}
+	return st, err
 }

@@ -30,6 +30,8 @@ type room struct {
 	clearing *semaphore.Weighted // held while garbage is cleared away; after the two below
 	here     *semaphore.Weighted // held while room is made at this box
 	there    *semaphore.Weighted // held while it is made at others; guards refused
+	counting *semaphore.Weighted // held while the ledger is brought up to date; guards census.chunks and census.removed
+	census   census
 	refused  map[ident.ShardID]refusal
 	wanted   chan struct{}             // see clearSoon
 	made     atomic.Pointer[time.Time] // when a write found room last
@@ -40,6 +42,7 @@ func newRoom(b *base, d *diary, s *spaces, r *roots, u *upkeep) *room {
 	return &room{
 		base: b, diary: d, spaces: s, roots: r, upkeep: u,
 		clearing: semaphore.NewWeighted(1), here: semaphore.NewWeighted(1), there: semaphore.NewWeighted(1),
+		counting: semaphore.NewWeighted(1), census: census{chunks: map[ident.AccountID]string{}, shared: map[ident.AccountID]string{}},
 		refused: map[ident.ShardID]refusal{}, wanted: make(chan struct{}, 1),
 	}
 }
@@ -76,14 +79,17 @@ func (rm *room) promised() bool {
 }
 
 // need is the room that a write asks for, in bytes: step now, and none unless all can be had.
-type need struct{ step, all int64 }
+type need struct {
+	space     ident.ShardID
+	step, all int64
+}
 
 // find clears garbage away, and returns what of a person's removed files must go besides.
 func (rm *room) find(ctx context.Context, author ident.AccountID, want need) (rows []leaving, err error) {
-	if err := rm.clearAway(ctx, want.step); err != nil {
+	if err := rm.clearAway(ctx, want.space, want.step); err != nil {
 		return nil, err
 	}
-	if rm.cfg.Chunks.Lacks(want.step) > 0 {
+	if rm.rations.left(want.space).Lacks(want.step) > 0 {
 		if rows, err = rm.choose(ctx, author, want); err != nil {
 			return nil, err
 		}
@@ -105,7 +111,7 @@ func (rm *room) make(ctx context.Context, author ident.AccountID, want need) (we
 	if err := rm.letGo(ctx, author, rows); err != nil {
 		return false, err
 	}
-	return true, rm.clearAway(ctx, want.step)
+	return true, rm.clearAway(ctx, want.space, want.step)
 }
 
 // noRoom is the error of a full disk on which none could be made.
@@ -143,6 +149,7 @@ func (rm *room) letGo(ctx context.Context, author ident.AccountID, rows []leavin
 type roomCall struct {
 	Author  ident.AccountID  `cbor:"1,keyasint"`
 	Content manifest.Content `cbor:"2,keyasint"`
+	Space   ident.ShardID    `cbor:"3,keyasint"`
 }
 
 // roomElsewhere makes room for a write at as many voters as a majority needs: those where least must go.
@@ -155,7 +162,7 @@ func (s *Space) roomElsewhere(ctx context.Context, w catalog.Write) {
 	if last := r.refused[s.id]; size >= last.size && time.Since(last.at) < roomRefused {
 		return
 	}
-	rows, err := s.askForRoom(ctx, roomCall{w.Author, *w.Op.Content})
+	rows, err := s.askForRoom(ctx, roomCall{w.Author, *w.Op.Content, s.id})
 	if err == nil {
 		err = s.room.letGo(ctx, w.Author, rows)
 	}
@@ -225,5 +232,5 @@ func (rm *room) serve(ctx context.Context, _ ident.BoxID, call roomCall) ([]leav
 		return nil, err
 	}
 	rest = min(rest, int64(len(missing))*chunk.Size)
-	return rm.find(ctx, call.Author, need{rest, rest})
+	return rm.find(ctx, call.Author, need{call.Space, rest, rest})
 }

@@ -33,7 +33,7 @@ func (rm *room) choose(ctx context.Context, author ident.AccountID, want need) (
 		return nil, err
 	}
 	defer rm.clearing.Release(1)
-	for limit := 1024; rm.cfg.Chunks.Lacks(want.step) > 0; limit *= 8 {
+	for limit := 1024; rm.rations.left(want.space).Lacks(want.step) > 0; limit *= 8 {
 		rows, err := rm.removedBy(author, limit)
 		if err != nil || len(rows) == 0 {
 			return nil, cmp.Or(err, errNoRoom)
@@ -66,14 +66,14 @@ func (rm *room) chooseAmong(ctx context.Context, rows []leaving, want need) (cho
 		return nil, err
 	}
 	var leased int64
-	first, frees := scale.Choose(rm.cfg.Chunks.Lacks(want.step), func(h chunk.Hash) int64 {
+	first, frees := scale.Choose(rm.rations.left(want.space).Lacks(want.step), func(h chunk.Hash) int64 {
 		if rm.cfg.Chunks.LeasedTo(h)&silent != 0 {
 			leased += rm.cfg.Chunks.SizeOf(h)
 			return 0
 		}
 		return rm.cfg.Chunks.SizeOf(h)
 	})
-	switch lacks := rm.cfg.Chunks.Lacks(want.all); {
+	switch lacks := rm.rations.left(want.space).Lacks(want.all); {
 	case frees+leased < lacks:
 		return nil, errNoRoom
 	case frees < lacks:

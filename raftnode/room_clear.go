@@ -15,18 +15,23 @@ const (
 	trimFor = 5 * time.Minute
 )
 
-// clearAway removes garbage at once, unless so many bytes have room.
-func (rm *room) clearAway(ctx context.Context, bytes int64) error {
+// clearAway removes garbage at once, unless so many bytes of a space have room.
+func (rm *room) clearAway(ctx context.Context, space ident.ShardID, bytes int64) error {
+	return rm.clearWhile(ctx, func() bool { return rm.rations.left(space).Lacks(bytes) > 0 })
+}
+
+func (rm *room) clearWhile(ctx context.Context, lacks func() bool) error {
 	if err := rm.clearing.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	defer rm.clearing.Release(1)
-	for try := 0; try < 3 && rm.cfg.Chunks.Lacks(bytes) > 0; try++ {
+	for try := 0; try < 3 && lacks(); try++ {
 		spared, err := rm.upkeep.garbage.Clear(ctx, rm.roots.survey)
 		if err != nil {
 			return err
 		}
-		if rm.cfg.Chunks.Lacks(bytes) > 0 {
+		t, _ := rm.rations.terms(0)
+		if rm.count(ctx, t); lacks() {
 			rm.trimStates(ctx)
 		}
 		if spared == 0 { // else whoever looked at them may have let go by now
@@ -87,7 +92,7 @@ func (rm *room) keepClearing(ctx context.Context) {
 		began := time.Now()
 		again = nil
 		rm.roots.missed.Store(false)
-		if err := rm.clearAway(ctx, tightBytes); err != nil || rm.roots.missed.Load() {
+		if err := rm.clearWhile(ctx, func() bool { return rm.rations.tight(tightBytes) }); err != nil || rm.roots.missed.Load() {
 			rm.log.Debug("garbage stays", "err", err)
 			again = time.After(wait)
 		}

@@ -21,7 +21,8 @@ type roots struct {
 	spaces   *spaces
 	branches *branches
 
-	missed atomic.Bool // the last survey had no answer of a box that could give one
+	missed atomic.Bool                       // the last survey had no answer of a box that could give one
+	bygone map[ident.ShardID]ident.ReplicaID // replicas that were given up, and of which no chunk is left; see unconfirmed
 }
 
 // needed tells each chunk that something on this box needs, once for each use; an error says that it is not known.

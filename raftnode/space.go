@@ -107,7 +107,7 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
 	}
 	if damaged || s.replicas.get(s.id) != nil {
-		if err := s.cfg.Chunks.PutNamed(h, b); err != nil && !errors.Is(err, chunk.ErrFull) {
+		if err := s.rations.keep(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrFull) {
 			s.log.Warn("mend chunk", "chunk", h, "err", err)
 		} else if err == nil && damaged {
 			s.health.mended(s.id, mends{chunks: 1})

@@ -31,7 +31,7 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 		hs = append(hs, h)
 	}
 	m := s.membership()
-	ctx, end := context.WithCancel(ctx)
+	ctx, end := context.WithCancel(exchange.For(ctx, s.id))
 	defer end()
 	if s.circle.ownSpace(s.id) {
 		ctx = transport.Own(ctx)
@@ -58,8 +58,8 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 			s.spawn(func(context.Context) { results <- pushed{box, s.exchange.PushFrom(ctx, box, hs, s.get)} })
 		}
 		if len(sending) == 0 {
-			if len(holders) > 0 && !s.contents.lacksRoomFor(*c) { // at the next try this box may be the one that is missing
-				_ = s.contents.bring(ctx, s.circle.sources(s.id, m.BoxesOf(holders)), hs)
+			if len(holders) > 0 && !s.contents.lacksRoomFor(s.id, *c) { // at the next try this box may be the one that is missing
+				_ = s.contents.bring(ctx, s.id, s.circle.sources(s.id, m.BoxesOf(holders)), hs)
 			}
 			return nil, last
 		}

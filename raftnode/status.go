@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"redhen/provision/ident"
+	"redhen/raftnode/ration"
 	"redhen/raftnode/scrub"
 )
 
@@ -14,6 +15,7 @@ type Status struct {
 	Chunks int           `cbor:"5,keyasint,omitempty"` // number of them here
 	Bytes  int64         `cbor:"6,keyasint,omitempty"` // of them
 	Care   CareStatus    `cbor:"7,keyasint"`
+	Room   RoomStatus    `cbor:"8,keyasint,omitzero"` // sent from level 2 on
 }
 
 // BoxStatus is how another box is seen from here.
@@ -53,7 +55,8 @@ type ShardStatus struct {
 	// Known at the box itself alone.
 	Recopied bool `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
 
-	Card CardStatus `cbor:"30,keyasint,omitzero"` // sent from level 2 on
+	Card  CardStatus   `cbor:"30,keyasint,omitzero"`  // sent from level 2 on
+	Bound ration.Bound `cbor:"31,keyasint,omitempty"` // what leaves no room here for one more chunk of it; from level 2 on
 }
 
 // MemberStatus is one replica of a shard. What it has is known at the leader only.

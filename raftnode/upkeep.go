@@ -34,7 +34,7 @@ func (u *upkeep) open() {
 		Logger: u.log, Now: u.now, Every: u.cfg.ScrubEvery,
 	})
 	u.garbage = garbage.New(garbage.Config{
-		Chunks: u.cfg.Chunks, Needed: u.roots.needed, Blocked: u.roots.keepsAll, Now: u.clock.Now,
+		Chunks: u.cfg.Chunks, Needed: u.roots.needed, Blocked: u.roots.keepsAll, Stay: u.roots.unconfirmed, Now: u.clock.Now,
 		Logger: u.log, Grace: u.cfg.GarbageAfter, Every: u.cfg.SweepEvery,
 		Full: func() bool { return errors.Is(u.cfg.Chunks.Spare(0), chunk.ErrFull) },
 	})

@@ -87,7 +87,7 @@ func (u *upkeep) mendAll(ctx context.Context, lost []chunk.Hash) (left []chunk.H
 		}
 		missing := slices.DeleteFunc(slices.Clone(mine), u.cfg.Chunks.Has)
 		try, end := context.WithTimeout(ctx, mendFor)
-		err := u.contents.bring(try, u.circle.sources(shard, nil), missing)
+		err := u.contents.bring(try, shard, u.circle.sources(shard, nil), missing)
 		end()
 		still := slices.DeleteFunc(missing, u.cfg.Chunks.Has)
 		u.health.mended(shard, mends{chunks: len(missing) - len(still)})

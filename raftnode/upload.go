@@ -38,16 +38,12 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // What has no room here goes to the other voters, if a majority has room. Else
 // garbage goes, and then what the author has removed; none of that when size,
 // the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrFull,
-// with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold.
+// with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold. Past the room of the space's owner it is a PastRoomError.
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
 	u := &upload{s: s, past: passage{s: s}, author: author, size: size, body: r, ahead: s.pushAhead(), puts: semaphore.NewWeighted(manifest.InFlight)}
 	defer u.ahead.stop()
 	s.uploads.begin(u)
-	c, err := manifest.Build(ctx, u, u.put)
-	if err == nil && len(c.Chunks) == 0 && !u.broke {
-		u.size = c.Size
-		err = u.withRoom(ctx, c.Size, func() error { return s.cfg.Chunks.Spare(0) }, func() bool { return s.takesSmall(ctx, c.Size) })
-	}
+	c, err := u.build(ctx)
 	passed := len(u.past.hs) > 0
 	if err == nil && passed && !u.broke {
 		err = u.gather(ctx, c)
@@ -57,7 +53,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 	} else {
 		s.uploads.await(ctx, u, c, cmp.Or(s.cfg.GarbageAfter, garbage.DefaultGrace))
 	}
-	if u.noRoom != nil && u.stored.Load() > 0 || passed && (err != nil || u.broke) { // it has filled disks
+	if errors.Is(err, chunk.ErrFull) && u.stored.Load() > 0 || passed && (err != nil || u.broke) { // it has filled disks
 		s.room.clearSoon()
 		s.clearOthers()
 	}
@@ -80,33 +76,55 @@ type upload struct {
 	ahead  *ahead
 	past   passage
 
-	puts   *semaphore.Weighted // one for each chunk that is being stored, all while room is made
-	stored atomic.Int64        // bytes that are here
-	made   int64               // bytes of room that it has asked for; guarded by puts
-	went   bool                // removed files did for it; guarded by puts
-	noRoom error               // why it gets no more; guarded by puts
+	puts    *semaphore.Weighted // one for each chunk that is being stored, all while room is made
+	stored  atomic.Int64        // bytes that are here
+	came    atomic.Int64        // bytes of the body
+	claimed atomic.Int64        // bytes of its owner's allowance
+	made    int64               // bytes of room that it has asked for; guarded by puts
+	went    bool                // removed files did for it; guarded by puts
+	noRoom  error               // why it gets no more; guarded by puts
 
 	// Guarded by uploads.mu.
 	hs      []chunk.Hash
+	owner   ident.AccountID   // once it has a claim
 	content *manifest.Content // nil while it runs
 	stop    func()            // of what ends its waiting
+}
+
+// build stores the body.
+func (u *upload) build(ctx context.Context) (c manifest.Content, err error) {
+	if err := u.claim(u.size); err != nil {
+		return c, err
+	}
+	if c, err = manifest.Build(ctx, u, u.put); err != nil || len(c.Chunks) > 0 || u.broke {
+		return c, err
+	}
+	if err := u.claim(c.Size); err != nil {
+		return c, err
+	}
+	u.size = c.Size
+	return c, u.withRoom(ctx, c.Size, func() error { return u.s.rations.left(u.s.id).Spare(0) }, func() bool { return u.s.takesSmall(ctx, c.Size) })
 }
 
 // Read reads the body.
 func (u *upload) Read(b []byte) (int, error) {
 	n, err := u.body.Read(b)
+	u.came.Add(int64(n))
 	u.broke = u.broke || err != nil && err != io.EOF
 	return n, err
 }
 
 func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
+	if err := u.claim(u.came.Load()); err != nil {
+		return h, err
+	}
 	err = u.withRoom(ctx, int64(len(b)), func() error {
-		if h, err = u.s.cfg.Chunks.Put(b); err != nil {
+		if h, err = u.s.rations.entrance(u.s.id).Put(b); err != nil {
 			return err
 		}
 		u.s.uploads.add(u, h)
 		if !u.s.cfg.Chunks.Has(h) { // cleared away before it was pinned
-			if err := u.s.cfg.Chunks.PutNamed(h, b); err != nil {
+			if err := u.s.rations.keep(u.s.id, h, b); err != nil {
 				return err
 			}
 		}
@@ -179,9 +197,9 @@ func (u *upload) withRoom(ctx context.Context, n int64, store func() error, else
 // needs says how much room is asked for when n bytes find none. The steps grow by an eighth: each costs
 // a look at all that the box keeps. What went past the box has to fit, too.
 func (u *upload) needs(n int64) need {
-	want := need{step: max(n, u.made/8), all: n + u.past.bytes()}
+	want := need{space: u.s.id, step: max(n, u.made/8), all: n + u.past.bytes()}
 	if rest := u.size - u.stored.Load(); rest >= n {
-		want = need{step: min(rest, max(roomStep, want.step)), all: rest}
+		want = need{space: u.s.id, step: min(rest, max(roomStep, want.step)), all: rest}
 	}
 	u.made += want.step
 	return want

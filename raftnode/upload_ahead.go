@@ -28,7 +28,7 @@ type aheadQueue struct {
 }
 
 func (s *Space) pushAhead() *ahead {
-	ctx, end := context.WithCancel(s.lifetime)
+	ctx, end := context.WithCancel(exchange.For(s.lifetime, s.id))
 	a := &ahead{exchange: s.exchange, end: end}
 	m := s.membership()
 	for id, box := range m.Boxes {

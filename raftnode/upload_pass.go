@@ -9,6 +9,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/exchange"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/peer"
 	"redhen/raftnode/transport"
@@ -28,17 +29,26 @@ const (
 	smallCost  = 1 << 10
 )
 
-func (rm *room) serveFree(ctx context.Context, _ ident.BoxID, want int64) ([]int64, error) {
-	if want > rm.cfg.Chunks.Free() {
-		_ = rm.clearAway(ctx, want) // else there is what there is
+// freeCall asks for the room of a space; without one, for that of the disk.
+type freeCall struct {
+	Space ident.ShardID `cbor:"1,keyasint,omitempty"`
+	Want  int64         `cbor:"2,keyasint,omitempty"`
+}
+
+func (rm *room) serveFree(ctx context.Context, _ ident.BoxID, call freeCall) ([]int64, error) {
+	if call.Space == 0 {
+		return []int64{rm.cfg.Chunks.Free()}, nil
 	}
-	return []int64{rm.cfg.Chunks.Free()}, nil
+	if call.Want > max(0, rm.rations.left(call.Space).Bytes) {
+		_ = rm.clearAway(ctx, call.Space, call.Want) // else there is what there is
+	}
+	return []int64{max(0, rm.rations.left(call.Space).Bytes)}, nil
 }
 
 // askFree returns the room of those boxes that tell it.
-func (rm *room) askFree(ctx context.Context, boxes []ident.BoxID, want int64) map[ident.BoxID]int64 {
+func (rm *room) askFree(ctx context.Context, boxes []ident.BoxID, call freeCall) map[ident.BoxID]int64 {
 	patience := statusFor
-	if want > 0 {
+	if call.Want > 0 {
 		patience = peer.CallFor
 	}
 	ctx, end := context.WithTimeout(ctx, patience)
@@ -48,7 +58,7 @@ func (rm *room) askFree(ctx context.Context, boxes []ident.BoxID, want int64) ma
 	var all sync.WaitGroup
 	for _, box := range boxes {
 		all.Go(func() {
-			if said, err := askList[int64](ctx, rm.circle, box, serviceFree, want); err == nil && len(said) == 1 {
+			if said, err := askList[int64](ctx, rm.circle, box, serviceFree, call); err == nil && len(said) == 1 {
 				mu.Lock()
 				defer mu.Unlock()
 				free[box] = said[0]
@@ -75,7 +85,7 @@ func (s *Space) freeAtVoters(ctx context.Context, want int64) map[ident.BoxID]in
 	if !s.enough(boxes) {
 		return nil
 	}
-	free := s.room.askFree(ctx, boxes, want)
+	free := s.room.askFree(ctx, boxes, freeCall{s.id, want})
 	for _, box := range boxes {
 		if s.circle.levelOf(box) < 2 {
 			free[box] = oldBoxFree
@@ -112,14 +122,14 @@ func (s *Space) FreeElsewhere(ctx context.Context) (most int64) {
 // Fits returns the error that UploadFor would end with for want of room, before a byte has come. Garbage
 // may go for the answer; no removed file does.
 func (s *Space) Fits(ctx context.Context, author ident.AccountID, size int64) error {
-	if size <= chunk.Size { // trying is no slower
-		return nil
+	if err := s.allows(author, size); err != nil || size <= chunk.Size { // trying is no slower
+		return err
 	}
-	full := s.cfg.Chunks.Spare(size)
+	full := s.rations.left(s.id).Spare(size)
 	if full == nil || s.takers(ctx, size) != nil || s.hasOfSize(size) {
 		return nil
 	}
-	if _, err := s.room.find(ctx, author, need{size, size}); err != nil {
+	if _, err := s.room.find(ctx, author, need{s.id, size, size}); err != nil {
 		return s.room.noRoom(full, err)
 	}
 	return nil
@@ -163,7 +173,7 @@ type passage struct {
 // pass reports whether a chunk is on disk at enough other boxes. rest is how many bytes are yet to find room.
 func (p *passage) pass(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.begin.Do(func() { p.to = p.s.takers(ctx, rest) })
-	if p.s.circle.ownSpace(p.s.id) {
+	if ctx = exchange.For(ctx, p.s.id); p.s.circle.ownSpace(p.s.id) {
 		ctx = transport.Own(ctx)
 	}
 	var all sync.WaitGroup
@@ -203,5 +213,7 @@ func (p *passage) drop(box ident.BoxID) {
 
 // clearOthers has the other voters clear away what an upload left there that did not fit.
 func (s *Space) clearOthers() {
-	s.spawn(func(life context.Context) { s.room.askFree(life, s.pushOrder(s.membership()), tightBytes) })
+	s.spawn(func(life context.Context) {
+		s.room.askFree(life, s.pushOrder(s.membership()), freeCall{s.id, tightBytes})
+	})
 }

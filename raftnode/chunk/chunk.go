@@ -130,26 +130,12 @@ func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.BadCh
 // Put stores a chunk of 1 to Size bytes and returns its name; on return it is on
 // disk. It does not keep b. A chunk that is already here is read and compared,
 // and written again if it has rotted.
-func (s *Store) Put(b []byte) (Hash, error) {
-	h := Sum(b)
-	if err := s.put(h, b); err != nil {
-		return Hash{}, fmt.Errorf("put chunk: %w", err)
-	}
-	return h, nil
-}
+func (s *Store) Put(b []byte) (Hash, error) { return s.Through(open).Put(b) }
 
 // PutNamed is Put of bytes that somebody else named; ErrContent when they are not h's.
-func (s *Store) PutNamed(h Hash, b []byte) error {
-	if Sum(b) != h {
-		return fmt.Errorf("put chunk %v: %w", h, ErrContent)
-	}
-	if err := s.put(h, b); err != nil {
-		return fmt.Errorf("put chunk %v: %w", h, err)
-	}
-	return nil
-}
+func (s *Store) PutNamed(h Hash, b []byte) error { return s.Through(open).PutNamed(h, b) }
 
-func (s *Store) put(h Hash, b []byte) error {
+func (s *Store) put(h Hash, b []byte, gate Gate) error {
 	if len(b) == 0 || len(b) > Size {
 		return fmt.Errorf("%w: %d bytes", ErrContent, len(b))
 	}
@@ -164,6 +150,17 @@ func (s *Store) put(h Hash, b []byte) error {
 	if _, err := s.read(h); err == nil {
 		return s.syncFolder(f)
 	}
+	done, err := gate(h, int64(len(b)))
+	if err != nil {
+		return err
+	}
+	err = s.write(f, h, b)
+	done(err == nil)
+	return err
+}
+
+// write stores a chunk that is not here.
+func (s *Store) write(f *folder, h Hash, b []byte) error {
 	done, err := s.book(int64(len(b)))
 	if err != nil {
 		return err

@@ -71,6 +71,10 @@ var _ Chunks = (*chunk.Store)(nil)
 type Config struct {
 	Net    transport.Network
 	Chunks Chunks
+	// Keep stores a chunk of a space (zero: not known) that came from another box; Chunks.PutNamed when nil.
+	Keep func(space ident.ShardID, h chunk.Hash, b []byte) error
+	// Hears reports whether a box may be told of which space a chunk is, as from level 2 on; none when nil.
+	Hears func(ident.BoxID) bool
 	// Patience is how long a stream may rest without progress, whatever it carries
 	// in all; 30 s when zero.
 	Patience time.Duration

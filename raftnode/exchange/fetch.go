@@ -109,7 +109,7 @@ func (x *Exchange) session(ctx context.Context, t *task, i int, box ident.BoxID)
 		case err != nil:
 			return n, err
 		default:
-			if err := t.arrived(x.cfg.Chunks, asked[0], b); err != nil {
+			if err := t.arrived(asked[0], func() error { return x.keep(spaceOf(ctx), asked[0], b) }); err != nil {
 				t.fail(err)
 				return n, final{err}
 			}

@@ -133,7 +133,7 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, g
 	if err != nil {
 		return owed, err
 	}
-	p := &putting{flow: f, room: make(chan struct{}, window), sent: make(map[chunk.Hash]bool)}
+	p := &putting{flow: f, space: x.spaceFor(ctx, to), room: make(chan struct{}, window), sent: make(map[chunk.Hash]bool)}
 	ended := make(chan error, 1)
 	stop := make(chan struct{})
 	go func() { // ends with the last answer or with the stream
@@ -156,7 +156,8 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, g
 // putting is one stream of chunk-put, seen from the sender.
 type putting struct {
 	*flow
-	room chan struct{} // one for each chunk sent and not answered
+	space ident.ShardID
+	room  chan struct{} // one for each chunk sent and not answered
 
 	mu   sync.Mutex          // guards sent
 	sent map[chunk.Hash]bool // true when confirmed
@@ -178,7 +179,7 @@ func (p *putting) send(ctx context.Context, get Source, hs []chunk.Hash, stop <-
 		p.mu.Lock()
 		p.sent[h] = false
 		p.mu.Unlock()
-		if err := p.write(announcement{Hash: h, Size: int64(len(b))}, b...); err != nil {
+		if err := p.write(announcement{Hash: h, Size: int64(len(b)), Space: p.space}, b...); err != nil {
 			return err
 		}
 	}
@@ -252,7 +253,7 @@ func (x *Exchange) servePut(ctx context.Context, from ident.BoxID, f *flow) erro
 			return err
 		}
 		wg.Go(func() {
-			x.store(from, f, a.Hash, b)
+			x.store(from, f, a, b)
 			<-x.slots
 			<-room
 		})
@@ -261,12 +262,12 @@ func (x *Exchange) servePut(ctx context.Context, from ident.BoxID, f *flow) erro
 
 // store stores a chunk and says so. An error of writing ends the stream, which
 // the reading side notices.
-func (x *Exchange) store(from ident.BoxID, f *flow, h chunk.Hash, b []byte) {
-	err := x.cfg.Chunks.PutNamed(h, b)
-	if err != nil {
+func (x *Exchange) store(from ident.BoxID, f *flow, a announcement, b []byte) {
+	err := x.keep(a.Space, a.Hash, b)
+	if err != nil && !errors.Is(err, chunk.ErrFull) { // that is told in the status
 		x.cfg.Logger.Warn("store chunk of another box", "box", from.Short(), "err", err)
 	}
-	if f.write(answer{Code: codeOf(err), Hash: h}) != nil {
+	if f.write(answer{Code: codeOf(err), Hash: a.Hash}) != nil {
 		f.s.Reset()
 	}
 }

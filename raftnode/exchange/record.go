@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
 )
 
@@ -99,8 +100,9 @@ func (a answer) validate() error {
 
 // announcement precedes the bytes of a chunk in chunk-put.
 type announcement struct {
-	Hash chunk.Hash `cbor:"1,keyasint"`
-	Size int64      `cbor:"2,keyasint"`
+	Hash  chunk.Hash    `cbor:"1,keyasint"`
+	Size  int64         `cbor:"2,keyasint"`
+	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // level 2
 }
 
 func (a announcement) validate() error {

@@ -192,14 +192,14 @@ func (t *task) look() {
 }
 
 // arrived stores a chunk that was asked for, unless another holder was quicker.
-func (t *task) arrived(chunks Chunks, h chunk.Hash, b []byte) error {
+func (t *task) arrived(h chunk.Hash, store func() error) error {
 	t.mu.Lock()
 	wanted := t.wants[h] != nil
 	t.mu.Unlock()
 	if !wanted {
 		return nil
 	}
-	if err := chunks.PutNamed(h, b); err != nil {
+	if err := store(); err != nil {
 		return err
 	}
 	t.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"redhen/raftnode/chunk"
 )
@@ -23,14 +24,15 @@ func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err e
 	if err != nil {
 		return 0, fmt.Errorf("what is needed is not known: %w", err)
 	}
+	going, err := c.going(ctx, needed)
+	if err != nil {
+		return 0, fmt.Errorf("what other houses keep is not known: %w", err)
+	}
 	removed := 0
 	defer func() { c.cleared(removed) }()
-	for h := range c.cfg.Chunks.All() {
+	for _, h := range going {
 		if ctx.Err() != nil {
 			break
-		}
-		if needed.has(h) {
-			continue
 		}
 		switch err := watch.Remove(h, silent); {
 		case err == nil:
@@ -42,6 +44,23 @@ func (c *Collector) Clear(ctx context.Context, survey Survey) (spared int, err e
 		}
 	}
 	return spared, ctx.Err()
+}
+
+// going returns the chunks that may go at once.
+func (c *Collector) going(ctx context.Context, needed *marks) (hs []chunk.Hash, err error) {
+	for h := range c.cfg.Chunks.All() {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if !needed.has(h) {
+			hs = append(hs, h)
+		}
+	}
+	if c.cfg.Stay == nil || len(hs) == 0 {
+		return hs, nil
+	}
+	stay, err := c.cfg.Stay(ctx, hs)
+	return slices.DeleteFunc(hs, func(h chunk.Hash) bool { return stay[h] }), err
 }
 
 func (c *Collector) cleared(chunks int) {

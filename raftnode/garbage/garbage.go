@@ -44,6 +44,8 @@ type Config struct {
 	// Full reports whether the disk takes nothing new; nil: it never is. Then uploads that
 	// were left and never got a name make room sooner.
 	Full func() bool
+	// Stay returns those of some chunks, which are sorted and not needed, that must not go before their time; nil: none.
+	Stay func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
 
 	Grace time.Duration // running time for which nothing must need a chunk; 0: DefaultGrace
 	Every time.Duration // from sweep to sweep; 0: DefaultEvery

@@ -78,7 +78,9 @@ func (b *Box) Start() error {
 	if err != nil {
 		return err
 	}
-	chunks, err := chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Chunks), Now: b.now, Logger: logger, Room: b.room})
+	var chunks *chunk.Store
+	room := func() (int64, error) { return b.room(chunks) }
+	chunks, err = chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Chunks), Now: b.now, Logger: logger, Room: room})
 	if err != nil {
 		return err
 	}
@@ -88,6 +90,7 @@ func (b *Box) Start() error {
 		Logger: logger, PromoteAfter: b.c.cfg.PromoteAfter, Known: b.c.known(), FS: b.fs(),
 		KeepEntries: b.c.cfg.KeepEntries, CutEntries: b.c.cfg.CutEntries,
 		SweepEvery: b.c.cfg.SweepEvery, EndedFor: b.c.cfg.EndedFor, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
+		KeepersPart: b.c.cfg.KeepersPart,
 	}
 	var node *raftnode.Node
 	if b.Before != nil {

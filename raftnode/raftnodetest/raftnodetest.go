@@ -33,6 +33,7 @@ type Config struct {
 	SweepEvery   time.Duration
 	GarbageAfter time.Duration
 	EndedFor     time.Duration
+	KeepersPart  int64
 	Logger       *slog.Logger // nil: none
 
 	// Dir is where the boxes' folders are; empty: a folder of the test. With OnDisk they hold

@@ -1,6 +1,10 @@
 package raftnodetest
 
-import "errors"
+import (
+	"errors"
+
+	"redhen/raftnode/chunk"
+)
 
 // SetRoom leaves the box room for so many more bytes of chunks. Unlike on a full Disk, all
 // else can still be written, as it can into the reserve of a real box.
@@ -9,11 +13,11 @@ func (b *Box) SetRoom(bytes int64) {
 	b.limit.Store(max(1, used+bytes))
 }
 
-func (b *Box) room() (int64, error) {
+func (b *Box) room(chunks *chunk.Store) (int64, error) {
 	limit := b.limit.Load()
 	if limit == 0 {
 		return 0, errors.ErrUnsupported
 	}
-	_, used := b.Chunks.Usage()
+	_, used := chunks.Usage()
 	return limit - used, nil
 }

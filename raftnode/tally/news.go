@@ -17,12 +17,14 @@ type News struct {
 	All   bool    `cbor:"4,keyasint,omitempty"` // Rows are all that the sender has
 	Rows  []Row   `cbor:"5,keyasint,omitempty"`
 	Yours []Count `cbor:"6,keyasint,omitempty"` // with All: what the receiver told before its start
+	Room  *Room   `cbor:"7,keyasint,omitempty"` // where it is new
 }
 
 // Row is one replica.
 type Row struct {
-	Count Count `cbor:"1,keyasint"`
-	Bytes int64 `cbor:"2,keyasint,omitempty"` // of its space, rounded
+	Count  Count `cbor:"1,keyasint"`
+	Bytes  int64 `cbor:"2,keyasint,omitempty"` // of its space
+	Shared int64 `cbor:"3,keyasint,omitempty"` // see Size
 }
 
 // Count says that a replica has a committed entry on its disk.
@@ -38,5 +40,9 @@ func (t *News) Size() int {
 	if t == nil {
 		return 0
 	}
-	return 48 * (1 + len(t.Rows) + len(t.Yours))
+	size := 64 * (1 + len(t.Rows) + len(t.Yours))
+	if t.Room != nil {
+		size += 48 + 20*len(t.Room.Full)
+	}
+	return size
 }

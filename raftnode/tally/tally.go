@@ -1,5 +1,5 @@
 // Package tally is what boxes tell each other of their replicas, beside the beats of a circle of level 2: how large each
-// is, and its count, the last committed entry that it has on disk. Friends remember the counts and tell them
+// is, how much room the box has, and its count, the last committed entry that it has on disk. Friends remember the counts and tell them
 // back after a restart: so a box learns that its card has forgotten something.
 //
 // A row is sent until its arrival is confirmed, and then not before it changes or one of the two boxes restarts.
@@ -22,6 +22,10 @@ type Book struct {
 	on      bool       // the circle is of level 2
 	seq     uint64     // grows with every change of own
 	own     map[ident.ShardID]ownRow
+	shared  map[ident.ShardID]int64
+	room    Room
+	roomSeq uint64               // at which room became so
+	rooms   map[ident.BoxID]Room // of the others
 	peers   map[ident.BoxID]*friend
 	counts  map[ident.BoxID]map[ident.ShardID]Count // the highest that each other box has told
 	unsaved bool                                    // counts has changed
@@ -42,7 +46,7 @@ type friend struct {
 	heard   uint64  // we have its rows up to this one
 	confirm bool    // and have to say so
 	earlier []Count // what it told before this start of its own
-	bytes   map[ident.ShardID]int64
+	rows    map[ident.ShardID]Row
 }
 
 // New returns an empty Book; boot is drawn at every start.
@@ -50,6 +54,7 @@ func New(boot uint64) *Book {
 	return &Book{
 		boot: boot, seq: 1, atStart: map[ident.ShardID]Count{}, own: map[ident.ShardID]ownRow{}, awaited: map[ident.BoxID]int{},
 		peers: map[ident.BoxID]*friend{}, counts: map[ident.BoxID]map[ident.ShardID]Count{}, behind: map[replicaName]Forgotten{},
+		shared: map[ident.ShardID]int64{}, rooms: map[ident.BoxID]Room{},
 	}
 }
 
@@ -86,7 +91,7 @@ func (t *Book) Note(changed []Row, on bool) {
 	t.on = on
 	for _, row := range changed {
 		t.seq++
-		t.own[row.Count.Shard] = ownRow{Row{row.Count, roundSize(row.Bytes)}, t.seq}
+		t.own[row.Count.Shard] = ownRow{Row{row.Count, row.Bytes, t.shared[row.Count.Shard]}, t.seq}
 	}
 }
 
@@ -113,6 +118,9 @@ func (t *Book) Tell(to ident.BoxID) *News {
 	out.Seq, out.All = t.seq, p.got == 0
 	if out.All {
 		out.Yours = p.earlier
+	}
+	if t.roomSeq > p.got {
+		out.Room = new(t.room)
 	}
 	for _, row := range t.own {
 		if row.seq > p.got {
@@ -148,12 +156,15 @@ func (t *Book) Hear(from ident.BoxID, boot uint64, hearsUs bool, in *News) (news
 
 func (t *Book) takeRows(from ident.BoxID, p *friend, in *News) {
 	p.heard = in.Seq
-	if in.All || p.bytes == nil {
-		p.bytes = map[ident.ShardID]int64{}
+	if in.All || p.rows == nil {
+		p.rows = map[ident.ShardID]Row{}
+	}
+	if in.Room != nil {
+		t.rooms[from] = *in.Room
 	}
 	for _, row := range in.Rows {
 		if t.keep(from, p.boot, row.Count) {
-			row.sizeInto(p.bytes)
+			row.into(p.rows)
 		}
 	}
 }
@@ -166,7 +177,7 @@ func (t *Book) peer(box ident.BoxID, boot uint64) *friend {
 	}
 	p := &friend{boot: boot, earlier: t.toldBefore(box, boot)}
 	if old != nil {
-		p.bytes = old.bytes
+		p.rows = old.rows
 	}
 	t.peers[box] = p
 	return p

@@ -1,0 +1,37 @@
+package chunk
+
+import "fmt"
+
+// Gate is asked before a chunk of n bytes is written that is not here. Its error refuses the chunk; else done is told how it went.
+type Gate func(h Hash, n int64) (done func(stored bool), err error)
+
+func open(Hash, int64) (func(bool), error) { return func(bool) {}, nil }
+
+// Entrance is a way into a Store.
+type Entrance struct {
+	s    *Store
+	gate Gate
+}
+
+// Through returns the way that leads through a gate.
+func (s *Store) Through(gate Gate) Entrance { return Entrance{s, gate} }
+
+// Put is Store.Put.
+func (e Entrance) Put(b []byte) (Hash, error) {
+	h := Sum(b)
+	if err := e.s.put(h, b, e.gate); err != nil {
+		return Hash{}, fmt.Errorf("put chunk: %w", err)
+	}
+	return h, nil
+}
+
+// PutNamed is Store.PutNamed.
+func (e Entrance) PutNamed(h Hash, b []byte) error {
+	if Sum(b) != h {
+		return fmt.Errorf("put chunk %v: %w", h, ErrContent)
+	}
+	if err := e.s.put(h, b, e.gate); err != nil {
+		return fmt.Errorf("put chunk %v: %w", h, err)
+	}
+	return nil
+}
