@@ -46,8 +46,10 @@ func (e *eras) noteMove(ctx context.Context, id ident.ReplicaID, boxes []ident.B
 	if err != nil {
 		return err
 	}
+	var came inLaws
 	err = theirs.View(func(r kv.Reader) error {
 		v := e.machine.View(r)
+		came = e.inLawsOf(v)
 		if p, _ := v.Placement(ident.CircleShard); !v.Roster().Active(e.cfg.Box) || p.NumberAt(e.cfg.Box) != id {
 			return errors.New("they do not count this box yet")
 		}
@@ -56,5 +58,6 @@ func (e *eras) noteMove(ctx context.Context, id ident.ReplicaID, boxes []ident.B
 	if err := errors.Join(err, theirs.Close()); err != nil {
 		return err
 	}
-	return e.recovery.NoteMove(old.ID, id)
+	e.fetchTwins(ctx, came)
+	return e.recovery.NoteMove(old.ID, id, came.from)
 }

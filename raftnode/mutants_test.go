@@ -93,6 +93,8 @@ var mutants = []mutant{
 	{name: "promote with missing chunks", story: "TestOnlyAWholeReplicaIsPromoted", does: skip},
 	{name: "let a voter go whose chunks nobody has", story: "TestAVoterStaysWhileItIsNeeded", does: always},
 	{name: "part before the votes have moved", story: "TestRandomPartings", does: skip},
+	{name: "records change while they are handed over", story: "TestRandomMarriages", does: skip},
+	{name: "twins stay apart", story: "TestRandomMarriages", does: skip},
 	{name: "two voters in a house", story: circles, does: always},
 	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},
 	{name: "acknowledge before the second house", story: circles,

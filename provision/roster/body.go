@@ -230,6 +230,8 @@ func (c Change) decode() (body, error) {
 		return c.PartBody()
 	case Refound:
 		return c.RefoundBody()
+	case Marry:
+		return c.MarryBody()
 	}
 	return nil, fmt.Errorf("%w: %s", ErrMalformed, c.Kind)
 }

@@ -12,7 +12,8 @@
 // end, and applying a body gives its subject a newer one.
 //
 // Level 2 of formats adds three ways to another keeper ([KeeperBody]), the parting of friends
-// ([PartBody]), and a circle of their own for those who went ([RefoundBody]). A program of level 1 refuses a whole chain that has one of
+// ([PartBody]), a circle of their own for those who went ([RefoundBody]), and boxes that come with
+// their circle ([MarryBody]). A program of level 1 refuses a whole chain that has one of
 // them: whoever hands a chain to such a program ends it before ([Kind.Level]).
 //
 // A valid chain proves that the right people signed, not that the circle
@@ -79,11 +80,12 @@ const (
 	Inherit Kind = 11 // the boxes of a keeper who died go to an heir
 	Part    Kind = 12 // boxes go their own way, as friends
 	Refound Kind = 13 // boxes that are out go on as a circle of their own
+	Marry   Kind = 14 // a box comes with its whole circle
 )
 
 // Level returns the level of formats that a program needs to treat k as this one does.
 func (k Kind) Level() uint64 {
-	if Hand <= k && k <= Refound {
+	if Hand <= k && k <= Marry {
 		return 2
 	}
 	return 1
@@ -118,6 +120,8 @@ func (k Kind) String() string {
 		return "part"
 	case Refound:
 		return "refound"
+	case Marry:
+		return "marry"
 	}
 	return fmt.Sprintf("kind %d", uint8(k))
 }

@@ -22,6 +22,9 @@ const maxLogin = 32
 // that were admitted after a takeover must be invited again. Members, owners, sites, links and ends come where both sides
 // have level 2. Some commands wait for others: the caller asks again until nothing is left.
 func Branch(mine, theirs View, box ident.BoxID, alone bool) []Command {
+	if _, came := theirs.MarriageOf(mine.Roster().Circle(), box); came {
+		return (&branch{mine: mine, theirs: theirs, box: box}).inLaws()
+	}
 	wasAt, tookOver := takenOver(mine, theirs)
 	isAt, taken := takenOver(theirs, mine)
 	b := &branch{mine: mine, theirs: theirs, box: box, since: min(wasAt, isAt), alone: alone || tookOver}

@@ -59,6 +59,9 @@ type Command struct {
 
 	ChooseSide *ChooseSide `cbor:"50,keyasint,omitempty"`
 	AwaitSide  *AwaitSide  `cbor:"51,keyasint,omitempty"`
+
+	Engage *Engage `cbor:"70,keyasint,omitempty"`
+	Marry  *Marry  `cbor:"71,keyasint,omitempty"`
 }
 
 // Found begins the circle: its first change, first account and that account's
@@ -223,6 +226,8 @@ func (c *Command) action() (action, error) {
 	set(c.ResetKeeper != nil, c.ResetKeeper)
 	set(c.ChooseSide != nil, c.ChooseSide)
 	set(c.AwaitSide != nil, c.AwaitSide)
+	set(c.Engage != nil, c.Engage)
+	set(c.Marry != nil, c.Marry)
 	set(c.PutAccount != nil, c.PutAccount)
 	set(c.RemoveAccount != nil, c.RemoveAccount)
 	set(c.AddDevice != nil, c.AddDevice)

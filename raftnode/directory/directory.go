@@ -86,6 +86,10 @@ func (t *txn) run(act action) Code {
 	if t.cmd.Level() > t.Level() {
 		return tooNew(act)
 	}
+	// mutant: records change while they are handed over
+	if t.closedTo(act) {
+		return Moving
+	}
 	return act.apply(t)
 }
 

@@ -33,6 +33,8 @@ func ofLevelTwo(m member) []Command {
 		{Petition: &SignPetition{Waited: 1}},
 		{ChooseSide: &ChooseSide{Side{Account: m.account, Stay: OnBoth}}},
 		{AwaitSide: &AwaitSide{Account: m.account, For: 1}},
+		{Engage: &Engage{Step: Closing, Ticket: "t"}},
+		{Marry: &Marry{From: "0123456789abcdef0123456789abcdef", Parts: 1}},
 		{Admit: &Admit{Reads: 2}},
 		{SetBox: &SetBox{BoxSettings{Refusals: map[ident.AccountID]Refusal{m.account: {}}}}},
 		{SetBox: &SetBox{BoxSettings{Room: map[ident.AccountID]int64{m.account: 0}}}},
@@ -76,7 +78,7 @@ func TestEveryFieldHasItsLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 217; got != want {
+	if want := 246; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }

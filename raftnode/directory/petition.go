@@ -53,7 +53,7 @@ func (v View) keepersIn(c roster.Change) (old, next ident.AccountID) {
 
 func (p *SignPetition) apply(t *txn) Code {
 	kind := p.Change.Kind
-	if kind != roster.Gone && kind != roster.Stolen && kind.Level() < 2 || kind == roster.Refound {
+	if kind != roster.Gone && kind != roster.Stolen && kind.Level() < 2 || kind == roster.Refound || kind == roster.Marry {
 		return Invalid
 	}
 	key := petitionKey(petitionID(p.Change))

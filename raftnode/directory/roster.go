@@ -138,7 +138,7 @@ func boxEntry(k roster.Kind, old, next *roster.State, b roster.Box) Entry {
 
 func diaryCode(k roster.Kind) string {
 	return map[roster.Kind]string{
-		roster.Admit: "box-admitted", roster.Rename: "box-renamed", roster.Retire: "box-retired",
+		roster.Admit: "box-admitted", roster.Marry: "box-admitted", roster.Rename: "box-renamed", roster.Retire: "box-retired",
 		roster.Gone: "box-gone", roster.Stolen: "box-stolen", roster.Takeover: "box-taken-over",
 		roster.Hand: "box-handed-on", roster.Rekey: "box-rekeyed", roster.Inherit: "box-inherited", roster.Part: "box-parted",
 	}[k]
@@ -233,7 +233,7 @@ func (t *txn) admitReplica(box ident.BoxID) Code {
 }
 
 func (r *RosterChange) apply(t *txn) Code {
-	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover || k == roster.Refound {
+	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover || k == roster.Refound || k == roster.Marry {
 		return Invalid // those bring an account or a replica along
 	}
 	if r.Change.Kind == roster.Inherit {

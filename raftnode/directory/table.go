@@ -37,6 +37,8 @@ const (
 	tableRemoved    = 0x51 // shard → shard
 	tablePartings   = 0x60 // number of the change → Parting
 	tableSides      = 0x61 // account ID → Side
+	tableEngagement = 0x70 // Engagement
+	tableMarriages  = 0x71 // number → Marriage
 )
 
 // meta counts what the tables hold.

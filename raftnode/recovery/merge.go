@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"redhen/provision/ident"
@@ -28,6 +29,8 @@ type mergeNote struct {
 	New ident.ReplicaID `cbor:"2,keyasint"` // at those who go on
 	// Move: the replicas of spaces stay as they are, and follow the placements of the other records.
 	Move bool `cbor:"3,keyasint,omitempty"`
+	// From is the circle that is left, where the other one has taken it in. The twins of that marriage become branches.
+	From ident.CircleID `cbor:"4,keyasint,omitempty"`
 }
 
 const maxMergeNote = 1 << 10 // bytes
@@ -38,9 +41,10 @@ func (b Box) NoteMerge(old, id ident.ReplicaID) error {
 	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{Old: old, New: id}))
 }
 
-// NoteMove is NoteMerge for a box that changes its circle: the directory alone becomes a branch.
-func (b Box) NoteMove(old, id ident.ReplicaID) error {
-	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{Old: old, New: id, Move: true}))
+// NoteMove is NoteMerge for a box that changes its circle: the directory alone becomes a branch, and the
+// twins of its marriage from a circle; empty: there was none.
+func (b Box) NoteMove(old, id ident.ReplicaID, from ident.CircleID) error {
+	return onefile.Keep(b.Path(statedir.Way), wire.MustMarshal(mergeNote{Old: old, New: id, Move: true, From: from}))
 }
 
 // MergeSteps are the first of Start: they merge where a note says so, and else clear away what was fetched for it.
@@ -51,9 +55,13 @@ func (b Box) MergeSteps() (steps []func() error, _ error) {
 	if !ok {
 		return append([]func() error{b.turnBack}, last...), nil
 	}
+	twins, err := b.twins(note.From)
+	if err != nil {
+		return nil, err
+	}
 	states, err := b.Find(statedir.DotDB)
 	for _, r := range states {
-		if r.Shard != ident.CircleShard && !note.Move {
+		if r.Shard != ident.CircleShard && (!note.Move || slices.Contains(twins, r.Shard)) {
 			steps = append(steps, b.retireSteps(r)...)
 		}
 	}
@@ -61,6 +69,22 @@ func (b Box) MergeSteps() (steps []func() error, _ error) {
 		steps = append(steps, b.retireSteps(old)...)
 	}
 	return append(append(steps, func() error { return b.takePeerCopy(note.New) }), last...), err
+}
+
+// twins returns the spaces that go on as the other circle has them, by its fetched records.
+func (b Box) twins(from ident.CircleID) (twins []ident.ShardID, err error) {
+	if from == "" {
+		return nil, nil
+	}
+	err = b.WithPeerCopy(ident.CircleShard, func(theirs *kv.Store) error {
+		return theirs.View(func(r kv.Reader) error {
+			v := b.Applier.Directory.View(r)
+			m, _ := v.MarriageOf(from, b.Box)
+			twins = m.Twins
+			return v.Err()
+		})
+	})
+	return twins, err
 }
 
 // retireSteps make a state, with all that its log has, a branch. What only it has goes

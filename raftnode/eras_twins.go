@@ -1,0 +1,45 @@
+package raftnode
+
+import (
+	"context"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+)
+
+// inLaws is what another circle's records say of the marriage with which this box comes; zero where there was none.
+type inLaws struct {
+	from    ident.CircleID
+	holders map[ident.ShardID][]ident.BoxID // of the spaces that both circles had: the boxes that were there before
+}
+
+func (e *eras) inLawsOf(theirs directory.View) (came inLaws) {
+	var m directory.Marriage
+	_ = e.circle.Directory(func(mine directory.View) error { // without a circle there is no marriage
+		m, _ = theirs.MarriageOf(mine.Roster().Circle(), e.cfg.Box)
+		return nil
+	})
+	came = inLaws{m.From, map[ident.ShardID][]ident.BoxID{}}
+	for _, shard := range m.Twins {
+		p, _ := theirs.Placement(shard)
+		for _, r := range p.Replicas {
+			if _, along := theirs.MarriageOf(m.From, r.Box); !along {
+				came.holders[shard] = append(came.holders[shard], r.Box)
+			}
+		}
+	}
+	return came
+}
+
+// fetchTwins brings their states to compare with, so that readers here miss nothing of their own. One that is not to be
+// had now is compared later.
+func (e *eras) fetchTwins(ctx context.Context, came inLaws) {
+	for shard, at := range came.holders {
+		if e.replicas.get(shard) == nil {
+			continue
+		}
+		if err := e.copies.fetch(ctx, shard, at, 0); err != nil {
+			e.log.Info("to be compared later", "shard", shard, "err", err)
+		}
+	}
+}
