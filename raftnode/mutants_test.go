@@ -64,6 +64,7 @@ var mutants = []mutant{
 	{name: "forget what was promised", story: two,
 		does: `w.Promised = false; return w.For(level)`},
 	{name: "a folder's digest without what waits here", story: two, does: `open = catalog.Digest{}`},
+	{name: "a branch gives back what the others took", story: two, does: skip},
 	{name: "Has ignores the open writes", story: two, does: skip},
 	{name: "Has ignores the index", story: circles, does: skip},
 	{name: "a mark without the open writes", story: two, does: skip},

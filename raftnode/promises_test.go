@@ -41,12 +41,13 @@ func (w *world) check() {
 		len(w.c.Said.Of("", "sending snapshot")), len(w.c.Said.Of("", "garbage removed")), w.burnt, w.rose)
 	w.hist.check(w.T)
 	if !w.cards {
-		oneLeaderATerm(w.T, w.c)
+		oneLeaderATerm(w.T, w.c, w.sharing.madeOnABranch()...)
 	}
 	if said := w.c.Said.Of("", "states have parted"); len(said) > 0 && !w.cards && !*liesFlag {
 		w.Errorf("states have parted, and no disk forgot: %v", said)
 	}
 	w.laptopsGoOn()
+	w.rightsHold()
 	w.allInSight()
 	w.restoreAll()
 	if w.eventually("every catalog the same", func() (bool, error) { return w.c.Same(w.space) }) {
@@ -138,8 +139,8 @@ func (w *world) eventually(name string, ok func() (bool, error)) bool {
 	return false
 }
 
-// oneLeaderATerm looks through what every box ever said of leaders.
-func oneLeaderATerm(t *testing.T, c *raftnodetest.Circle) {
+// oneLeaderATerm looks through what every box ever said of leaders, but for some shards.
+func oneLeaderATerm(t *testing.T, c *raftnodetest.Circle, but ...string) {
 	t.Helper()
 	leader := map[string]string{}
 	for _, l := range c.Said.Of("", "leader") {
@@ -148,7 +149,7 @@ func oneLeaderATerm(t *testing.T, c *raftnodetest.Circle) {
 			k, v, _ := strings.Cut(a, "=")
 			attrs[k] = v
 		}
-		if attrs["replica"] == "0" {
+		if attrs["replica"] == "0" || slices.Contains(but, attrs["shard"]) {
 			continue
 		}
 		term := attrs["shard"] + " " + attrs["term"]

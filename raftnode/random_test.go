@@ -80,6 +80,7 @@ type world struct {
 
 	people  sync.WaitGroup
 	laptops []*laptop
+	sharing sharing
 	stop    chan struct{}
 
 	mu    sync.Mutex // guards what follows
@@ -125,6 +126,7 @@ func (w *world) comeIn(seed uint64, people int, draws uint64, span time.Duration
 		b.SetRoom(1 << 30) // see forGood
 	}
 	w.openLaptops(seed)
+	w.people.Go(func() { w.share(rand.New(rand.NewPCG(seed, 300))) })
 	w.people.Go(func() { w.update(rand.New(rand.NewPCG(seed, 100+draws)), span) })
 	for i := range people {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)+draws))

@@ -65,6 +65,7 @@ func (b *branch) members(m, t Space) {
 		may := m.May(who)
 		news, both := b.news(memberTrail(t.ID, who))
 		if both {
+			// mutant: a branch gives back what the others took
 			may = min(may, t.May(who))
 		}
 		fits := may == Nothing || t.member(who) >= 0 || len(t.Members) < MaxMembers
