@@ -71,6 +71,10 @@ func (n *Node) Recall(ctx context.Context) error {
 	return n.circle.Recall(ctx)
 }
 
+// Barrier returns when Directory shows all that the circle had decided when it was called. It needs a majority of the
+// houses, and tries until ctx ends.
+func (n *Node) Barrier(ctx context.Context) error { return n.loop.barrier(ctx, ident.CircleShard) }
+
 // News returns a channel that is closed when the circle shard changes next.
 func (n *Node) News() <-chan struct{} {
 	return n.circle.News()
