@@ -39,6 +39,9 @@ func (a *Appliance) appsDoor() *cloud.Door {
 	})
 }
 
+// Apps returns that door.
+func (a *Appliance) Apps() *cloud.Door { return a.apps }
+
 // appUsers finds people by the passwords of their apps.
 type appUsers struct{ a *Appliance }
 
@@ -62,6 +65,7 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 	files, err := u.a.spaces().Space(ctx, id, acc.Name)
 	return cloud.Person{
 		ID: id, Login: acc.Name, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
+		Albums: appAlbums{u.a, id},
 	}, err
 }
 

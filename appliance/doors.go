@@ -57,6 +57,7 @@ func (a *Appliance) openDoors() (err error) {
 	a.tongues = tongue.New(a.spaces(), time.Now)
 	a.alarm = a.newAlarm()
 	a.openShared()
+	a.apps = a.appsDoor()
 	if a.cfg.HTTP == "" {
 		return nil
 	}
@@ -86,7 +87,6 @@ func (a *Appliance) openDoors() (err error) {
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
 	}
-	a.apps = a.appsDoor()
 	return nil
 }
 
@@ -211,7 +211,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davDoor := dav.New(dav.Config{
 		Auth:   dav.NewPasswords(a.accounts, account.Realm, nil),
-		Spaces: a.spaces(), Tongues: a.tongues, Logger: a.log,
+		Spaces: a.spaces(), Albums: a.Albums(), Tongues: a.tongues, Logger: a.log,
 	})
 	mux.Handle("/dav", davDoor)
 	mux.Handle("/dav/", davDoor)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/cloud/caldav"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/cloud/parts"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/dav"
@@ -37,6 +38,8 @@ type Person struct {
 	Space ident.ShardID
 	Files *space.FS
 	Marks seen.Space
+	// Albums stand in their top folder; nil means none.
+	Albums mounts.Albums
 }
 
 // People says who asks.

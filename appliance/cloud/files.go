@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/dav"
 	"redhen/appliance/space"
@@ -27,6 +28,14 @@ func (q *request) files() error {
 	if err != nil {
 		return err
 	}
+	if q.r.Method == "COPY" || q.r.Method == "MOVE" {
+		if _, to, err := q.destination(); err == nil { // else package dav says what is wrong
+			p = to
+		}
+	}
+	if p, err = q.enter(p); err != nil {
+		return err
+	}
 	switch q.r.Method {
 	case "PROPFIND":
 		return q.list(root, p)
@@ -34,6 +43,10 @@ func (q *request) files() error {
 		return q.favourites(root, p)
 	case http.MethodGet, http.MethodHead:
 		if done, err := q.describe(p); done || err != nil {
+			return err
+		}
+	case "PROPPATCH":
+		if done, err := q.giveHeart(p); done || err != nil {
 			return err
 		}
 	case http.MethodPut:
@@ -46,15 +59,20 @@ func (q *request) files() error {
 
 // mount is the person's files below root, and below the other paths that they have.
 func (q *request) mount(root string) *dav.Mount {
-	return &dav.Mount{Roots: []string{root, filesRoot + "/" + q.who.Login, oldRoot}, Files: q.who.Files, Wrote: q.wrote}
+	find := func(p string) (*space.FS, string, error) {
+		in, _, err := q.place(p)
+		return in.Files, in.Folder(), err
+	}
+	return &dav.Mount{Roots: []string{root, filesRoot + "/" + q.who.Login, oldRoot}, Account: q.who.ID, Find: find, Wrote: q.wrote}
 }
 
 // describe sets the headers by which apps know a file. It answers for a folder: they ask so whether it is there.
 func (q *request) describe(p string) (done bool, _ error) {
-	info, err := q.who.Files.Stat(q.r.Context(), p)
+	list, err := q.entries(p, mounts.Wish{})
 	if err != nil {
 		return false, err
 	}
+	info := list[0].Info
 	if info.Dir {
 		q.identify(info)
 		q.w.WriteHeader(http.StatusOK)
@@ -64,7 +82,7 @@ func (q *request) describe(p string) (done bool, _ error) {
 
 func (q *request) identify(info space.Info) {
 	head := q.w.Header()
-	head.Set("OC-FileId", q.longID(info.Node))
+	head.Set("OC-FileId", q.in.LongID(info.Node))
 	if tag := info.ETag(); tag != "" {
 		head.Set("ETag", tag)
 		head.Set("OC-ETag", tag)
@@ -77,13 +95,13 @@ func (q *request) makeFolders(p string) error {
 		return nil
 	}
 	dir, _ := space.Split(p)
-	if _, err := q.who.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
+	if _, err := q.in.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
 		return nil // the write says what is wrong
 	}
 	at := ""
 	for name := range strings.SplitSeq(dir[1:], "/") {
 		at += "/" + name
-		if _, err := q.who.Files.Mkdir(q.r.Context(), at, space.WriteOptions{}); err != nil && !errors.Is(err, space.ErrExists) {
+		if _, err := q.in.Files.Mkdir(q.r.Context(), at, space.WriteOptions{}); err != nil && !errors.Is(err, space.ErrExists) {
 			return err
 		}
 	}
@@ -98,7 +116,7 @@ func (q *request) wrote(p string, a space.Answer) error {
 	info := a.Info
 	if a.Beside || info.Dir {
 		// Of a file that went beside its rival the app gets the rival's id and its own ETag: so it fetches the rival.
-		if there, err := q.who.Files.Stat(q.r.Context(), p); err == nil {
+		if there, err := q.in.Files.Stat(q.r.Context(), p); err == nil {
 			info.Node, info.Digest = there.Node, there.Digest
 		}
 	}
@@ -106,7 +124,9 @@ func (q *request) wrote(p string, a space.Answer) error {
 	if q.r.Method != http.MethodPut && !q.below(uploadsRoot) {
 		return nil
 	}
-	q.noteApp()
+	if !q.in.IsAlbum() {
+		q.noteApp()
+	}
 	if q.visit == nil {
 		return nil
 	}

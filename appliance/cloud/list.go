@@ -3,10 +3,6 @@ package cloud
 import (
 	"context"
 	"encoding/xml"
-	"errors"
-	"net/http"
-	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/cloud/davxml"
-	"redhen/appliance/cloud/search"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/space"
 )
@@ -25,22 +21,37 @@ func (q *request) list(root, p string) error {
 	if err != nil {
 		return err
 	}
+	if q.visit != nil && inside && q.atTop(p) {
+		q.tree.Visit(q.visit)
+	}
 	if err := q.admit(q.purpose(asked, inside)); err != nil {
 		return err
 	}
-	// First the folder: with an ETag newer than its list, an app would never ask again.
-	info, err := q.who.Files.Stat(q.r.Context(), p)
-	if errors.Is(err, space.ErrNotDirectory) {
-		err = space.ErrNotFound
-	}
-	var members []space.Info
-	if err == nil && inside && info.Dir {
-		members, err = q.who.Files.List(q.r.Context(), p)
-	}
+	list, err := q.entries(p, mounts.Wish{Inside: inside, Sizes: wantsSizes(asked)})
 	if err != nil {
 		return err
 	}
-	return q.tell(root, asked, slices.Insert(members, 0, info))
+	if slices.Contains(asked.Names, star()) {
+		q.addStars(list)
+	}
+	return q.tell(root, asked, list)
+}
+
+// atTop reports whether a path of the request's space is the folder in which the albums stand. For rclone they do not:
+// it is told to make a folder equal to another, and would empty them for everybody. By their names it reaches them.
+func (q *request) atTop(p string) bool {
+	return p == "/" && !q.in.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
+}
+
+func (q *request) entries(p string, w mounts.Wish) ([]mounts.Entry, error) {
+	if q.atTop(p) {
+		return q.tree.Top(q.r.Context(), w, q.cfg.Now())
+	}
+	return q.in.List(q.r.Context(), p, w)
+}
+
+func wantsSizes(asked davxml.Asked) bool {
+	return slices.Contains(asked.Names, davxml.Name(davxml.OwnCloud, "size"))
 }
 
 // purpose says what the app does with a list.
@@ -56,74 +67,18 @@ func (q *request) purpose(asked davxml.Asked, inside bool) seen.Ask {
 	return seen.List
 }
 
-// search answers a SEARCH: the phones' page of photos, among others.
-func (q *request) search() error {
-	body, err := davxml.Read(q.r.Body)
-	if err != nil {
-		return err
-	}
-	s, err := search.Read(body)
-	if err != nil {
-		return err
-	}
-	root, dir, err := q.own(filesRoot, path.Join(davRoot, strings.TrimPrefix(s.Scope, davRoot)))
-	if err != nil {
-		return err
-	}
-	if _, err := q.who.Files.Stat(q.r.Context(), dir); err != nil { // the apps write it as it is, the RFC escaped
-		if plain, err := url.PathUnescape(dir); err == nil {
-			dir = plain
-		}
-	}
-	return q.find(s, root, dir)
-}
-
-// favourites answers the REPORT by which the iPhone asks for them.
-func (q *request) favourites(root, dir string) error {
-	body, err := davxml.Read(q.r.Body)
-	if err != nil {
-		return err
-	}
-	if body.Child(davxml.OwnCloud, "filter-rules").Child(davxml.OwnCloud, "favorite") == nil {
-		return &davxml.Refusal{Status: http.StatusForbidden, Condition: "<d:supported-report/>"}
-	}
-	return q.find(search.Favourites(davxml.AskedIn(body)), root, dir)
-}
-
-func (q *request) find(s *search.Search, root, dir string) error {
-	dir, err := space.Clean(dir)
-	if err != nil {
-		return err
-	}
-	if err := q.admit(seen.List); err != nil {
-		return err
-	}
-	found, err := s.In(q.r.Context(), search.Files{FS: q.who.Files, ByID: q.byID}, dir)
-	if err != nil {
-		return err
-	}
-	return q.tell(root, s.Asked, found)
-}
-
-// countPatience bounds the adding up of folders for one list: a box without a copy asks another house for each.
-const countPatience = 3 * time.Second
+// roomPatience bounds the counting of the room for one list.
+const roomPatience = 3 * time.Second
 
 // tell answers with the properties of files.
-func (q *request) tell(root string, asked davxml.Asked, infos []space.Info) error {
-	ctx, end := context.WithTimeout(q.r.Context(), countPatience)
+func (q *request) tell(root string, asked davxml.Asked, list []mounts.Entry) error {
+	ctx, end := context.WithTimeout(q.r.Context(), roomPatience)
 	defer end()
-	l := listing{request: q, sizes: map[string]int64{}, usage: sync.OnceValues(func() (space.Usage, error) { return q.who.Files.Usage(ctx) })}
-	for _, info := range infos {
-		if info.Dir && slices.Contains(asked.Names, davxml.Name(davxml.OwnCloud, "size")) {
-			if size, err := q.who.Files.Size(ctx, info.Path); err == nil { // the list matters more
-				l.sizes[info.Path] = size
-			}
-		}
-	}
+	l := listing{request: q, usage: sync.OnceValues(func() (space.Usage, error) { return q.in.Files.Usage(ctx) })}
 	a := davxml.Begin(q.w, asked)
 	usual := usualProps()
-	for _, info := range infos {
-		a.Response(hrefOf(root+info.Path, info.Dir), usual, func(n xml.Name) (string, bool) { return l.prop(info, n) })
+	for _, e := range list {
+		a.Response(hrefOf(root+e.Place(), e.Dir), usual, func(n xml.Name) (string, bool) { return l.prop(e, n) })
 	}
 	a.End()
 	return nil

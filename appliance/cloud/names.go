@@ -1,10 +1,13 @@
 package cloud
 
 import (
+	"context"
 	"net/url"
 
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/preview"
 	"redhen/appliance/space"
+	"redhen/raftnode/directory"
 )
 
 // providers says what the search field of the phones can find.
@@ -17,19 +20,27 @@ const maxByName = 100
 
 // byName answers it.
 func (q *request) byName() (any, error) {
-	found, _, err := q.who.Files.Search(q.r.Context(), q.r.URL.Query().Get("term"), maxByName)
+	term := q.r.URL.Query().Get("term")
+	found, err := q.gather(true, func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {
+		found, _, err := m.Files.Search(ctx, term, maxByName)
+		return found, err
+	})
 	entries := []any{}
-	for _, info := range found {
-		dir, _ := space.Split(info.Path)
-		page := url.URL{Path: "/files/" + q.who.Login + info.Path}
+	for _, info := range found[:min(len(found), maxByName)] {
+		dir, _ := space.Split(info.Place())
+		name := q.who.Login
+		if info.In.IsAlbum() {
+			name = directory.AlbumName(info.In.Space)
+		}
+		page := url.URL{Path: "/files/" + name + info.Path}
 		entry := object{
 			"title": info.Name, "subline": dir, "resourceUrl": q.origin() + page.EscapedPath(), "thumbnailUrl": "", "icon": "", "rounded": false,
-			"attributes": object{"fileId": q.fileID(info.Node), "path": info.Path},
+			"attributes": object{"fileId": info.In.ID(info.Node), "path": info.Place()},
 		}
 		if info.Dir {
 			entry["icon"] = "icon-folder"
 		} else if preview.Can(info.Name, info.Size) {
-			entry["thumbnailUrl"] = q.origin() + "/index.php/core/preview?x=128&y=128&fileId=" + q.fileID(info.Node)
+			entry["thumbnailUrl"] = q.origin() + "/index.php/core/preview?x=128&y=128&fileId=" + info.In.ID(info.Node)
 		}
 		entries = append(entries, entry)
 	}

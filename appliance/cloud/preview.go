@@ -18,11 +18,11 @@ const thumbnails = "/apps/files/api/v1/thumbnail"
 
 // preview answers with a small picture of a file; 404 has the app draw its own icon.
 func (q *request) preview() error {
-	p, size, err := q.wantedPreview()
+	files, p, size, err := q.wantedPreview()
 	if err != nil {
 		return err
 	}
-	file, err := q.who.Files.Open(q.r.Context(), p)
+	file, err := files.Open(q.r.Context(), p)
 	if errors.Is(err, space.ErrIsDirectory) {
 		return errUnknown
 	}
@@ -45,20 +45,22 @@ func (q *request) preview() error {
 	return nil
 }
 
-func (q *request) wantedPreview() (p string, size preview.Size, err error) {
+func (q *request) wantedPreview() (_ *space.FS, p string, size preview.Size, err error) {
 	if rest, ok := strings.CutPrefix(q.path, "/index.php"+thumbnails+"/"); ok {
 		width, rest, _ := strings.Cut(rest, "/")
 		height, p, _ := strings.Cut(rest, "/")
-		return p, preview.Size{Width: pixels(width), Height: pixels(height), Crop: true}, nil
+		in, p, err := q.place(p)
+		return in.Files, p, preview.Size{Width: pixels(width), Height: pixels(height), Crop: true}, err
 	}
 	query := q.r.URL.Query()
 	whole := query.Get("a") == "1" || query.Get("a") == "true"
 	size = preview.Size{Width: pixels(query.Get("x")), Height: pixels(query.Get("y")), Crop: !whole}
 	if query.Has("file") {
-		return query.Get("file"), size, nil
+		in, p, err := q.place(query.Get("file"))
+		return in.Files, p, size, err
 	}
-	info, err := q.byID(q.r.Context(), query.Get("fileId"))
-	return info.Path, size, err
+	files, info, err := q.tree.ByID(q.r.Context(), query.Get("fileId"))
+	return files, info.Path, size, err
 }
 
 // pixels reads a side of a picture.

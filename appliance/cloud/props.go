@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/cloud/search"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/dav"
@@ -18,7 +19,6 @@ import (
 // listing is what the properties of one answer tell beyond each file itself.
 type listing struct {
 	*request
-	sizes map[string]int64 // of folders, by path
 	usage func() (space.Usage, error)
 }
 
@@ -34,7 +34,7 @@ func usualProps() (names []xml.Name) {
 }
 
 // prop returns a property of a file. No number is ever empty: Android would crash.
-func (l listing) prop(i space.Info, n xml.Name) (value string, ok bool) {
+func (l listing) prop(i mounts.Entry, n xml.Name) (value string, ok bool) {
 	switch n.Space {
 	case davxml.DAV:
 		value, ok = l.davProp(i, n.Local)
@@ -44,13 +44,13 @@ func (l listing) prop(i space.Info, n xml.Name) (value string, ok bool) {
 		value, ok = nextcloudProp(i, n.Local)
 	}
 	if !ok { // such as which film belongs to a live photo
-		value, ok = dav.Stored(i, n)
+		value, ok = dav.Stored(i.Info, n)
 		ok = ok && value != "" && !strings.Contains(value, "<") // elements would bring prefixes of their own
 	}
 	return value, ok
 }
 
-func (l listing) davProp(i space.Info, name string) (string, bool) {
+func (l listing) davProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "resourcetype":
 		if i.Dir {
@@ -68,7 +68,7 @@ func (l listing) davProp(i space.Info, name string) (string, bool) {
 	case "getcontentlength":
 		return number(i.Size), !i.Dir
 	case "getcontenttype":
-		return search.TypeOf(i), !i.Dir
+		return search.TypeOf(i.Info), !i.Dir
 	case "current-user-principal":
 		return davxml.Href(davRoot + "/principals/users/" + l.who.Login + "/"), true
 	case "quota-used-bytes", "quota-available-bytes":
@@ -77,7 +77,7 @@ func (l listing) davProp(i space.Info, name string) (string, bool) {
 	return "", false
 }
 
-func (l listing) quota(i space.Info, used bool) (string, bool) {
+func (l listing) quota(i mounts.Entry, used bool) (string, bool) {
 	if !i.Dir {
 		return "", false
 	}
@@ -85,32 +85,31 @@ func (l listing) quota(i space.Info, used bool) (string, bool) {
 	if !used {
 		return number(u.Available), err == nil && u.Known
 	}
-	if size, ok := l.sizes[i.Path]; ok {
-		return number(size), true
+	if i.Counted {
+		return number(i.Below), true
 	}
-	return number(u.Used), err == nil && u.Known
+	return number(u.Used), err == nil && u.Known && i.In.Space == l.in.Space
 }
 
-func (l listing) ownCloudProp(i space.Info, name string) (string, bool) {
+func (l listing) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "id":
-		return l.longID(i.Node), true
+		return i.In.LongID(i.Node), true
 	case "fileid":
-		return l.fileID(i.Node), true
+		return i.In.ID(i.Node), true
 	case "permissions":
-		return permissions(i), true
+		return i.Permissions(l.who.Login), true
 	case "size":
-		size, counted := l.sizes[i.Path]
-		return number(size + i.Size), counted || !i.Dir
+		return number(i.Below + i.Size), i.Counted || !i.Dir
 	case "favorite":
-		if search.Favourite(i) {
+		if search.Favourite(i.Info) {
 			return "1", true
 		}
 		return "0", true
 	case "owner-id":
-		return davxml.Text(l.who.Login), true
+		return davxml.Text(i.In.Owner), true
 	case "owner-display-name":
-		return davxml.Text(l.who.FullName), true
+		return davxml.Text(i.In.OwnerName), true
 	case "data-fingerprint":
 		if l.visit != nil {
 			return davxml.Text(l.visit.Fingerprint()), true
@@ -120,18 +119,7 @@ func (l listing) ownCloudProp(i space.Info, name string) (string, bool) {
 	return "", false
 }
 
-// permissions are letters: Get, Delete, reName, moVe, Write, and in a folder Create files and maKe folders.
-func permissions(i space.Info) string {
-	switch {
-	case i.Path == "/":
-		return "GCK"
-	case i.Dir:
-		return "GDNVCK"
-	}
-	return "GDNVW"
-}
-
-func nextcloudProp(i space.Info, name string) (string, bool) {
+func nextcloudProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "has-preview":
 		if !i.Dir && preview.Can(i.Name, i.Size) {
@@ -141,6 +129,9 @@ func nextcloudProp(i space.Info, name string) (string, bool) {
 	case "is-encrypted":
 		return "0", true
 	case "mount-type":
+		if i.In.IsAlbum() {
+			return "shared", true
+		}
 		return "", true
 	case "creation_time":
 		return number(max(i.Made().Unix(), 0)), true

@@ -100,6 +100,6 @@ func (q *request) admit(ask seen.Ask) error {
 	}
 	ctx, end := context.WithTimeout(q.r.Context(), lookPatience)
 	defer end()
-	_ = q.who.Marks.Barrier(ctx) // an older list is better than none
+	_ = q.in.Marks.Barrier(ctx) // an older list is better than none
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/cloud/seen"
 	"redhen/appliance/dav"
 	"redhen/appliance/space"
@@ -20,8 +21,10 @@ type request struct {
 	r    *http.Request
 	path string // of the URL, clean
 
-	who   Person      // zero before loggedIn
-	visit *seen.Visit // nil for a program that does not sync
+	who   Person       // zero before loggedIn
+	tree  *mounts.Tree // their files and albums
+	in    mounts.Mount // the space that it is about; of a COPY or MOVE, where that goes
+	visit *seen.Visit  // nil for a program that does not sync
 }
 
 func (q *request) below(dir string) bool { return space.Within(q.path, dir) }
@@ -38,6 +41,7 @@ func (q *request) loggedIn(fn func() error) (err error) {
 	if q.who, err = q.cfg.People.Person(q.r.Context(), name, password); err != nil {
 		return errPassword{err}
 	}
+	q.plant()
 	return fn()
 }
 

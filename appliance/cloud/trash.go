@@ -76,7 +76,7 @@ func (q *request) removed() (all []space.Gone, _ error) {
 }
 
 // trashEnding tells removed things of one name apart.
-func (q *request) trashEnding(g space.Gone) string { return ".d" + q.fileID(g.Node) }
+func (q *request) trashEnding(g space.Gone) string { return ".d" + q.in.ID(g.Node) }
 
 func (q *request) listTrash(dir string) error {
 	asked, inside, err := q.propfind()
@@ -125,7 +125,7 @@ func (q *request) tellRemoved(a *davxml.Answer, dir string, all ...space.Gone) {
 			case "has-preview":
 				return "false", true
 			}
-			return l.prop(g.Info, n)
+			return l.prop(q.in.Entry(g.Info), n)
 		})
 	}
 	a.End()

@@ -4,7 +4,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -57,14 +56,24 @@ func (q *request) total() int64 {
 	return -1
 }
 
-// beginParts says at once when a film cannot fit, and not after an hour of sending.
+// beginParts says at once when a film cannot fit, and not after an hour of sending. Where the app says that it is
+// for an album, the bytes go to that one's houses.
 func (q *request) beginParts(id string) error {
+	files := q.who.Files
+	if _, p, err := q.destination(); err == nil {
+		if in, _, err := q.place(p); err == nil {
+			files = in.Files
+		}
+	}
+	if files.ReadOnly() {
+		return space.ErrReadOnly
+	}
 	if _, err := q.parts.Find(q.who.ID, id); err != nil {
-		if err := q.who.Files.Fits(q.r.Context(), q.total()); err != nil {
+		if err := files.Fits(q.r.Context(), q.total()); err != nil {
 			return err
 		}
 	}
-	return q.created(q.parts.Begin(q.r.Context(), q.who.Files, id))
+	return q.created(q.parts.Begin(q.r.Context(), files, id))
 }
 
 // listParts tells an app where to go on.
@@ -93,27 +102,22 @@ func (q *request) listParts(file *parts.File) error {
 
 // endParts gives the file its name.
 func (q *request) endParts(file *parts.File) error {
-	to, err := url.Parse(q.r.Header.Get("Destination"))
+	root, p, err := q.destination()
 	if err != nil {
-		return refused(http.StatusBadRequest)
+		return err
 	}
-	root, _, err := q.own(filesRoot, to.Path)
+	inside, err := q.enter(p)
 	if err != nil {
-		root = oldRoot
-	}
-	m := q.mount(root)
-	p, err := m.Inside(to.Path)
-	if err != nil {
-		return &davxml.Refusal{Status: http.StatusBadRequest, Err: err}
+		return err
 	}
 	if q.r.Header.Get("Overwrite") == "F" {
 		q.r.Header.Set("If-None-Match", "*")
 	}
 	err = file.End(q.r.Context(), q.total(), func(c manifest.Content) error {
-		if err := q.makeFolders(p); err != nil {
+		if err := q.makeFolders(inside); err != nil {
 			return err
 		}
-		return q.dav.Name(q.w, q.r, m, p, c)
+		return q.dav.Name(q.w, q.r, q.mount(root), p, c)
 	})
 	if errors.Is(err, space.ErrParts) {
 		return &davxml.Refusal{Status: http.StatusBadRequest, Err: err}

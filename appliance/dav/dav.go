@@ -1,5 +1,5 @@
-// Package dav is the WebDAV door (RFC 4918, classes 1 and 2): every space of an
-// account as a folder at /dav/SPACE/…. It only translates to package space.
+// Package dav is the WebDAV door (RFC 4918, classes 1 and 2): the own files of an
+// account at /dav/NAME/…, and beside them each album under its title. It only translates to package space.
 package dav
 
 import (
@@ -52,6 +52,8 @@ type Config struct {
 	// Auth and Spaces are required.
 	Auth   Authenticator
 	Spaces Spaces
+	// Albums has the folders beside those of Spaces, which gives the views of these, too; nil means none.
+	Albums Albums
 	// Tongues are the languages that people chose; nil leaves it to their programs.
 	Tongues *tongue.Tongues
 	// Prefix is the path at which the handler is mounted; "" means "/dav".
@@ -92,10 +94,8 @@ type request struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	account ident.AccountID
-	space   string    // empty at the folder of all spaces
-	fs      *space.FS // nil at the folder of all spaces
-	path    string    // clean, inside the space
-	mount   *Mount    // nil below the door's own prefix
+	mount   *Mount // nil below the door's own prefix
+	spot
 }
 
 // ServeHTTP answers one request.
@@ -116,7 +116,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (q *request) serve() (err error) {
-	if q.space, q.fs, q.path, err = q.resolve(q.r.URL.Path); err != nil {
+	if q.spot, err = q.resolve(q.r.URL.Path); err != nil {
 		return err
 	}
 	if q.atTop() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME opens the highest folder that answers
@@ -128,8 +128,8 @@ func (q *request) serve() (err error) {
 	case http.MethodGet, http.MethodHead:
 		return q.get()
 	}
-	if q.fs == nil || (q.path == "/" && q.r.Method != "LOCK" && q.r.Method != "UNLOCK" && q.r.Method != "PROPPATCH" && q.r.Method != "COPY") {
-		return &refusal{http.StatusMethodNotAllowed, space.ErrIsDirectory}
+	if err := q.refuseAtTop(); err != nil {
+		return err
 	}
 	switch q.r.Method {
 	case http.MethodPut:
@@ -156,24 +156,27 @@ func (q *request) serve() (err error) {
 func (q *request) atTop() bool { return q.r.URL.Path == "/" }
 
 // resolve finds the space and the path inside it that a URL path names.
-func (q *request) resolve(urlPath string) (name string, fs *space.FS, p string, err error) {
+func (q *request) resolve(urlPath string) (spot, error) {
 	if q.mount != nil {
-		p, err = q.mount.Inside(urlPath)
-		return "", q.mount.Files, p, err
+		p, err := q.mount.Inside(urlPath)
+		if err != nil {
+			return spot{}, err
+		}
+		return q.mount.find(p)
 	}
 	if urlPath == "/" {
-		return "", nil, "/", nil
+		return spot{path: "/"}, nil
 	}
 	rest, ok := strings.CutPrefix(urlPath, q.h.cfg.Prefix)
 	if !ok || (rest != "" && rest[0] != '/') {
-		return "", nil, "", space.ErrNotFound
+		return spot{}, space.ErrNotFound
 	}
-	if rest, err = space.Clean(rest); err != nil || rest == "/" {
-		return "", nil, "/", err
+	rest, err := space.Clean(rest)
+	if err != nil || rest == "/" {
+		return spot{path: "/"}, err
 	}
-	name, p, _ = strings.Cut(rest[1:], "/")
-	fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, name)
-	return name, fs, "/" + p, err
+	folder, p, _ := strings.Cut(rest[1:], "/")
+	return q.inFolder(folder, "/"+p)
 }
 
 // options answers what the door can do, whoever asks.
@@ -203,6 +206,9 @@ func (e *refusal) Unwrap() error { return e.err }
 
 // Explain returns the words for an error of this door, and the status that WebDAV has for it.
 func Explain(w *words.Words, err error) space.Trouble {
+	if errors.Is(err, errAlbumStays) {
+		return space.Said(w, http.StatusForbidden, "album-stays")
+	}
 	t := space.ExplainIn(w, err)
 	if e, ok := errors.AsType[*refusal](err); ok {
 		if t.Status == http.StatusInternalServerError {

@@ -380,7 +380,7 @@ func TestMove(t *testing.T) {
 	d.want(409, "MOVE", "/b", "", "Destination: "+d.url+"/none/c")
 	d.want(404, "MOVE", "/none", "", "Destination: "+d.url+"/c")
 	d.want(502, "MOVE", "/b", "", "Destination: http://elsewhere.example/dav/anna/c")
-	d.want(502, "MOVE", "/b", "", "Destination: /dav/family/c")
+	d.want(502, "MOVE", "/b", "", "Destination: /dav/strangers/c")
 	d.want(400, "MOVE", "/b", "")
 }
 

@@ -197,8 +197,13 @@ func (t *tree) loadSpaces(name string) error {
 	if q.atTop() {
 		door := path.Join(name, q.h.cfg.Prefix)
 		top.children = []*entry{t.add(door, space.Info{Name: path.Base(door), Dir: true, ModTime: top.info.ModTime})}
+		return nil
 	}
-	return nil
+	albums, err := q.albums() // none is asked anything: it may be out of reach
+	for _, a := range albums {
+		top.children = append(top.children, t.add(path.Join(name, a.Folder), space.Info{Name: a.Folder, Dir: true, ModTime: a.Created}))
+	}
+	return err
 }
 
 // usageOf returns the room of a space; where it cannot be counted, the files are still told.

@@ -55,7 +55,21 @@ func (q *request) guard(targets ...target) error {
 	if !ok {
 		return space.ErrPrecondition
 	}
-	submitted := h.tokens()
+	return q.unlocked(locks, h.tokens(), targets...)
+}
+
+// guardElsewhere refuses a request that would change what is locked in another space.
+func (q *request) guardElsewhere(fs *space.FS, t target) error {
+	h, _ := parseIf(strings.Join(q.r.Header.Values("If"), " ")) // guard has read it
+	locks, err := fs.Locks(q.r.Context())
+	if err != nil {
+		return err
+	}
+	return q.unlocked(locks, h.tokens(), t)
+}
+
+// unlocked refuses targets under a lock that is another's, or whose token was not submitted.
+func (q *request) unlocked(locks []space.Lock, submitted []string, targets ...target) error {
 	for _, l := range locks {
 		mine := l.Author == q.account && slices.Contains(submitted, l.Token)
 		if !mine && slices.ContainsFunc(targets, func(t target) bool { return t.hit(l) }) {
@@ -67,24 +81,27 @@ func (q *request) guard(targets ...target) error {
 
 // state returns what is true of a resource that an If header names.
 func (q *request) state(resource string, locks []space.Lock) (s resourceState, err error) {
-	p := q.path
+	at := q.spot
 	if resource != "" {
 		u, err := url.Parse(resource)
 		if err != nil || q.elsewhere(u) {
 			return s, nil
 		}
-		name, _, inside, err := q.resolve(u.Path)
-		if err != nil || name != q.space {
+		if at, err = q.resolve(u.Path); err != nil || at.fs == nil {
 			return s, nil
 		}
-		p = inside
+	}
+	if !q.beside(at) {
+		if locks, err = at.fs.Locks(q.r.Context()); err != nil {
+			return s, err
+		}
 	}
 	for _, l := range locks {
-		if l.Covers(p) {
+		if l.Covers(at.path) {
 			s.tokens = append(s.tokens, l.Token)
 		}
 	}
-	info, err := q.fs.Stat(q.r.Context(), p)
+	info, err := at.fs.Stat(q.r.Context(), at.path)
 	if err != nil && !errors.Is(err, space.ErrNotFound) && !errors.Is(err, space.ErrNotDirectory) {
 		return s, err
 	}

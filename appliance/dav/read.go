@@ -19,7 +19,7 @@ const pages = "/files"
 func (q *request) get() error {
 	err := q.send()
 	if errors.Is(err, space.ErrIsDirectory) && strings.HasPrefix(q.r.Header.Get("Accept"), "text/html,application/xhtml+xml") { // a browser
-		http.Redirect(q.w, q.r, escapePath(path.Join(pages, q.space, q.path)), http.StatusSeeOther)
+		http.Redirect(q.w, q.r, escapePath(path.Join(pages, q.page, q.path)), http.StatusSeeOther)
 		return nil
 	}
 	return err

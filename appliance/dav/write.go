@@ -132,24 +132,35 @@ func (q *request) remove() error {
 }
 
 // destination reads where a COPY or MOVE goes, and whether it may replace what is there.
-func (q *request) destination() (to string, overwrite bool, err error) {
+func (q *request) destination() (to spot, overwrite bool, err error) {
 	u, err := url.Parse(q.r.Header.Get("Destination"))
 	if err != nil || u.Path == "" {
-		return "", false, &refusal{http.StatusBadRequest, errBadRequest}
+		return to, false, &refusal{http.StatusBadRequest, errBadRequest}
 	}
 	if q.elsewhere(u) {
-		return "", false, &refusal{http.StatusBadGateway, errBadRequest}
+		return to, false, &refusal{http.StatusBadGateway, errBadRequest}
 	}
-	name, _, to, err := q.resolve(u.Path)
-	switch {
-	case errors.Is(err, space.ErrNotFound) || name != q.space:
-		return "", false, &refusal{http.StatusBadGateway, errBadRequest} // the client copies the bytes itself then
+	switch to, err = q.resolve(u.Path); {
+	case errors.Is(err, space.ErrNotFound), err == nil && to.fs == nil:
+		return to, false, &refusal{http.StatusBadGateway, errBadRequest}
 	case err != nil:
-		return "", false, err
-	case to == q.path || to == "/":
-		return "", false, &refusal{http.StatusForbidden, space.ErrExists}
+		return to, false, err
+	case to.path == "/", q.beside(to) && to.path == q.path:
+		return to, false, &refusal{http.StatusForbidden, space.ErrExists}
 	}
 	return to, q.r.Header.Get("Overwrite") != "F", nil
+}
+
+// guardBoth is guard for a COPY or MOVE, which replaces all that is at its destination.
+func (q *request) guardBoth(to spot, here ...target) error {
+	there := target{path: to.path, deep: true, member: true}
+	if q.beside(to) {
+		return q.guard(append(here, there)...)
+	}
+	if err := q.guard(here...); err != nil {
+		return err
+	}
+	return q.guardElsewhere(to.fs, there)
 }
 
 // elsewhere reports whether an address is that of another server. Below a mount only its path counts: proxies rename hosts.
@@ -176,11 +187,16 @@ func (q *request) copy() error {
 	if err != nil {
 		return err
 	}
-	if err := q.guard(target{path: to, deep: true, member: true}); err != nil {
+	if err := q.guardBoth(to); err != nil {
 		return err
 	}
-	a, err := q.fs.Copy(q.r.Context(), q.path, to, space.CopyOptions{WriteOptions: opt, Overwrite: overwrite, Shallow: depth == "0"})
-	return q.moved(to, a, err)
+	var a space.Answer
+	if opt := (space.CopyOptions{WriteOptions: opt, Overwrite: overwrite, Shallow: depth == "0"}); q.beside(to) {
+		a, err = q.fs.Copy(q.r.Context(), q.path, to.path, opt)
+	} else {
+		a, err = to.fs.CopyFrom(q.r.Context(), q.fs, q.path, to.path, opt)
+	}
+	return q.moved(to.path, a, err)
 }
 
 func (q *request) move() error {
@@ -195,12 +211,16 @@ func (q *request) move() error {
 	if err != nil {
 		return err
 	}
-	err = q.guard(target{path: q.path, deep: true, member: true}, target{path: to, deep: true, member: true})
-	if err != nil {
+	if err := q.guardBoth(to, target{path: q.path, deep: true, member: true}); err != nil {
 		return err
 	}
-	a, err := q.fs.Move(q.r.Context(), q.path, to, space.MoveOptions{WriteOptions: opt, Overwrite: overwrite})
-	return q.moved(to, a, err)
+	var a space.Answer
+	if opt := (space.MoveOptions{WriteOptions: opt, Overwrite: overwrite}); q.beside(to) {
+		a, err = q.fs.Move(q.r.Context(), q.path, to.path, opt)
+	} else {
+		a, err = to.fs.MoveFrom(q.r.Context(), q.fs, q.path, to.path, opt)
+	}
+	return q.moved(to.path, a, err)
 }
 
 // moved answers a COPY or MOVE, whose refusals have statuses of their own (RFC 4918 §9.8.5, §9.9.4).

@@ -67,21 +67,29 @@ func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (Answer
 	if err := allowed(src, dst, opt.Overwrite); err != nil {
 		return Answer{}, err
 	}
+	return f.copyOver(ctx, src.path, *src.entry, dst, opt)
+}
+
+// copyOver copies an entry in the place of what stands at dst.
+func (f *FS) copyOver(ctx context.Context, from string, e catalog.Entry, dst slot, opt CopyOptions) (Answer, error) {
 	if err := dst.free(); err != nil {
 		return Answer{}, err
+	}
+	if dst.entry != nil && !f.MayChange(dst.entry.Author) { // before any byte is fetched
+		return Answer{}, ErrReadOnly
 	}
 	locks, err := f.Locks(ctx)
 	if err != nil {
 		return Answer{}, err
 	}
 	created := dst.entry == nil
-	if !created && (dst.entry.IsDir || src.entry.IsDir) {
+	if !created && (dst.entry.IsDir || e.IsDir) {
 		if _, err := f.Remove(ctx, dst.path, opt.WriteOptions); err != nil && !errors.Is(err, ErrNotFound) {
 			return Answer{}, err
 		}
 		dst.entry = nil
 	}
-	a, err := f.copyTo(ctx, src.path, *src.entry, dst, opt)
+	a, err := f.copyTo(ctx, from, e, dst, opt)
 	a.Created = created
 	if err == nil {
 		f.leaveLocks(ctx, locks, dst.path)
@@ -92,17 +100,20 @@ func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (Answer
 // copyTo copies one entry and what is below it.
 func (f *FS) copyTo(ctx context.Context, from string, e catalog.Entry, dst slot, opt CopyOptions) (Answer, error) {
 	if !e.IsDir {
-		e, err := f.stat(ctx, from) // a list has no contents
+		e, err := opt.source(f).stat(ctx, from) // a list has no contents
+		if err == nil && opt.from != nil {
+			e.Content, err = f.fetch(ctx, opt.from, e.Content)
+		}
 		if err != nil {
 			return Answer{}, err
 		}
-		op := catalog.Op{Kind: catalog.Put, Dir: dst.dir.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: e.Props}
+		op := catalog.Op{Kind: catalog.Put, Dir: dst.dir.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: opt.props(e)}
 		if dst.entry != nil {
 			op.Node, op.Base = dst.entry.Node, dst.entry.Version
 		}
 		return f.write(ctx, dst, op, opt.Insist)
 	}
-	a, err := f.mkdir(ctx, dst, e.Props, opt.WriteOptions)
+	a, err := f.mkdir(ctx, dst, opt.props(e), opt.WriteOptions)
 	if err != nil || opt.Shallow {
 		return a, err
 	}
@@ -119,7 +130,7 @@ func (f *FS) copyInto(ctx context.Context, from string, dir catalog.Entry, to st
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(copiers)
 	var least fewest
-	err := f.each(groupCtx, from, func(e catalog.Entry) error {
+	err := opt.source(f).each(groupCtx, from, func(e catalog.Entry) error {
 		one := func() error {
 			a, err := f.copyTo(groupCtx, Join(from, e.Name), e, slot{path: Join(to, e.Name), name: e.Name, dir: dir}, opt)
 			if err == nil {

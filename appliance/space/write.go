@@ -60,6 +60,8 @@ type CopyOptions struct {
 	Overwrite bool
 	// Shallow copies a directory without what is in it.
 	Shallow bool
+
+	from *FS // nil within one space
 }
 
 // Answer tells what became of a write.

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"redhen/appliance/cloud/davxml"
+	"redhen/appliance/cloud/mounts"
 	"redhen/appliance/space"
 	"redhen/raftnode/catalog"
 )
@@ -20,21 +21,15 @@ import (
 // maxFound bounds an answer; the phones ask for the next page by the time of the last file.
 const maxFound = 10_000
 
-// Files is where a search looks.
-type Files struct {
-	*space.FS
-	// ByID returns the file with an id of the apps, space.ErrNotFound when there is none.
-	ByID func(ctx context.Context, id string) (space.Info, error)
-}
-
 // Search is one question.
 type Search struct {
 	// Scope is the href of the folder, as the app wrote it.
 	Scope string
 	Asked davxml.Asked
+	// Shallow: only what is in the folder itself.
+	Shallow bool
 
 	where       condition
-	shallow     bool // only what is in the folder itself
 	oldestFirst bool
 	skip, limit int
 }
@@ -52,7 +47,7 @@ func Read(request *davxml.Element) (*Search, error) {
 	}
 	s := &Search{
 		Scope: scope.Child(davxml.DAV, "href").Text(), Asked: davxml.AskedIn(basic.Child(davxml.DAV, "select")),
-		where: where, shallow: scope.Child(davxml.DAV, "depth").Text() == "1", limit: maxFound,
+		where: where, Shallow: scope.Child(davxml.DAV, "depth").Text() == "1", limit: maxFound,
 	}
 	order := basic.Child(davxml.DAV, "orderby").Child(davxml.DAV, "order")
 	s.oldestFirst = order != nil && order.Child(davxml.DAV, "descending") == nil
@@ -71,14 +66,23 @@ func Favourites(asked davxml.Asked) *Search {
 	return &Search{Asked: asked, where: favourite(true), limit: maxFound}
 }
 
-// In returns what is found below a clean path, by its time.
-func (s *Search) In(ctx context.Context, files Files, dir string) (found []space.Info, _ error) {
+// In returns what is found below a clean path of one space, by its time: all that Page may need.
+func (s *Search) In(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
+	var hearts map[catalog.NodeID]bool
+	if in.Hearts != nil {
+		if hearts, err = in.Hearts.Given(ctx); err != nil {
+			return nil, err
+		}
+	}
 	enough := s.skip + s.limit
-	for info, err := range s.candidates(ctx, files, dir) {
+	for info, err := range s.candidates(ctx, in, dir, hearts) {
 		if err != nil {
 			return nil, err
 		}
-		if in, _ := space.Split(info.Path); !space.Within(in, dir) || s.shallow && in != dir || !s.where.holds(info) {
+		if in.IsAlbum() {
+			info = mounts.Starred(info, hearts)
+		}
+		if in, _ := space.Split(info.Path); !space.Within(in, dir) || s.Shallow && in != dir || !s.where.holds(info) {
 			continue
 		}
 		if found = append(found, info); len(found) == enough && !s.oldestFirst {
@@ -91,27 +95,46 @@ func (s *Search) In(ctx context.Context, files Files, dir string) (found []space
 	if s.oldestFirst {
 		slices.Reverse(found)
 	}
-	return found[min(s.skip, len(found)):min(enough, len(found))], nil
+	return found, nil
+}
+
+// Page returns those that are asked for, of what In has found in one space after the other.
+func (s *Search) Page(found []mounts.Entry) []mounts.Entry {
+	if len(found) > 0 && found[0].In.Space != found[len(found)-1].In.Space {
+		slices.SortStableFunc(found, func(a, b mounts.Entry) int {
+			if s.oldestFirst {
+				return a.ModTime.Compare(b.ModTime)
+			}
+			return b.ModTime.Compare(a.ModTime)
+		})
+	}
+	return found[min(s.skip, len(found)):min(s.skip+s.limit, len(found))]
 }
 
 // candidates goes through all that may be found, the newest first.
-func (s *Search) candidates(ctx context.Context, files Files, dir string) iter.Seq2[space.Info, error] {
+func (s *Search) candidates(ctx context.Context, in mounts.Mount, dir string, hearts map[catalog.NodeID]bool) iter.Seq2[space.Info, error] {
 	var some []space.Info
 	var err error
+	add := func(one space.Info, why error) {
+		if why == nil {
+			some = append(some, one)
+		} else if !errors.Is(why, space.ErrNotFound) {
+			err = why
+		}
+	}
 	switch w := s.where; {
 	case w.id != "":
-		var one space.Info
-		if one, err = files.ByID(ctx, w.id); err == nil {
-			some = append(some, one)
-		} else if errors.Is(err, space.ErrNotFound) {
-			err = nil
+		add(in.ByID(ctx, w.id))
+	case w.prop != "" && in.IsAlbum():
+		for node := range hearts {
+			add(in.Files.Locate(ctx, node[:]))
 		}
 	case strings.TrimSpace(w.text) != "":
-		some, _, err = files.Search(ctx, w.text, maxFound)
-		slices.SortFunc(some, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
+		some, _, err = in.Files.Search(ctx, w.text, maxFound)
 	default:
-		return files.Find(ctx, dir, catalog.Query{Endings: w.endings, From: w.from, Until: w.until, Prop: w.prop, Dirs: w.endings == nil})
+		return in.Files.Find(ctx, dir, catalog.Query{Endings: w.endings, From: w.from, Until: w.until, Prop: w.prop, Dirs: w.endings == nil})
 	}
+	slices.SortFunc(some, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
 	return func(yield func(space.Info, error) bool) {
 		if err != nil {
 			yield(space.Info{}, err)

@@ -39,23 +39,27 @@ func (v *Visit) Stored(kept int) error {
 	if _, open, err := v.space.Shown(v.ctx); err == nil && !open { // one house is all that decides
 		return nil
 	}
-	v.state.doubt = doubtAsked
+	v.state.doubt, v.unsettled = doubtAsked, true
 	return space.ErrUnsettled
 }
 
 // beginRun moves the doubt on. A run with another fingerprint undoes what others removed since the last one, and
 // keeps both sides of what they changed: so the usual one comes back in a run before which nothing has happened.
-func (v *Visit) beginRun(together bool) {
+func (v *Visit) beginRun(together bool, albums sight) {
+	if len(albums.lost) > 0 {
+		v.state.doubt, v.state.about = doubtLost, digest(append(albums.lost, v.state.about)...)
+	}
 	if v.state.doubt != doubtAsked && v.state.doubt != doubtAlone {
 		return
 	}
 	mark, open, err := v.space.Shown(v.ctx)
+	all := digest(append(albums.marks, mark)...)
 	switch {
-	case !together || open || err != nil:
+	case !together || open || albums.open || err != nil:
 		v.state.doubt, v.state.about = doubtAlone, ""
-	case v.state.doubt == doubtAsked || v.state.about == digest(mark):
+	case v.state.doubt == doubtAsked || v.state.about == all:
 		v.state.doubt, v.state.about = noDoubt, ""
 	default:
-		v.state.about = digest(mark)
+		v.state.about = all
 	}
 }

@@ -10,10 +10,11 @@ import (
 	"redhen/provision/ident"
 )
 
-// jar is the cookies that a program has for one account. Each mark is a cookie of its own name: answers overtake
+// jar is the cookies that a program has for one space of an account. Each mark is a cookie of its own name: answers overtake
 // each other, and an older one must not take the place of a newer one.
 type jar struct {
-	name    string // of the state's cookie; those of the marks begin with it
+	name    string         // of the state's cookie; those of the marks begin with it
+	brought []*http.Cookie // all of the request
 	secure  bool
 	desktop bool
 	marks   []string
@@ -31,17 +32,23 @@ type state struct {
 func Desktop(r *http.Request) bool { return strings.Contains(r.UserAgent(), "mirall/") }
 
 func jarOf(r *http.Request, who ident.AccountID) *jar {
-	j := &jar{name: "redhen-seen-" + digest(string(who)), secure: r.TLS != nil, desktop: Desktop(r)}
-	for _, c := range r.Cookies() {
-		if c.Name == j.name {
+	all := jar{brought: r.Cookies(), secure: r.TLS != nil, desktop: Desktop(r)}
+	return all.named("redhen-seen-" + digest(string(who)))
+}
+
+// named returns the jar of another name among the same cookies.
+func (j *jar) named(name string) *jar {
+	o := &jar{name: name, brought: j.brought, secure: j.secure, desktop: j.desktop}
+	for _, c := range j.brought {
+		if c.Name == name {
 			sure, rest, _ := strings.Cut(c.Value, ".")
 			why, about, _ := strings.Cut(rest, ".")
-			j.state = state{sure == "sure", doubt(why), about}
-		} else if strings.HasPrefix(c.Name, j.name+"-") {
-			j.marks = append(j.marks, c.Value)
+			o.state = state{sure == "sure", doubt(why), about}
+		} else if strings.HasPrefix(c.Name, name+"-") {
+			o.marks = append(o.marks, c.Value)
 		}
 	}
-	return j
+	return o
 }
 
 // setMarks has the program keep these marks, and no others of those that it brought.

@@ -55,17 +55,20 @@ type Visit struct {
 	ctx   context.Context
 	space Space
 	jar   *jar
+	own   *jar // that of the account's own space, which has the doubt for all; jar, unless the visit is in an album
 	state state
+	top   *top // nil unless albums stand in the list
 
-	unheld  []string // the marks that it brought and of which something is missing here
-	lost    bool     // none of those will come
-	written bool
+	unheld    []string // the marks that it brought and of which something is missing here
+	lost      bool     // none of those will come
+	unsettled bool     // Stored has said no
+	written   bool
 }
 
 // Begin reads what the program of a request has seen of an account's space.
 func Begin(w http.ResponseWriter, r *http.Request, who ident.AccountID, s Space) *Visit {
 	v := &Visit{ResponseWriter: w, ctx: r.Context(), space: s, jar: jarOf(r, who)}
-	v.state, v.unheld = v.jar.state, v.jar.marks
+	v.own, v.state, v.unheld = v.jar, v.jar.state, v.jar.marks
 	return v
 }
 
@@ -73,6 +76,9 @@ func Begin(w http.ResponseWriter, r *http.Request, who ident.AccountID, s Space)
 func (v *Visit) Admit(ask Ask) error {
 	ctx, end := context.WithTimeout(v.ctx, patience)
 	defer end()
+	if err := v.admitAlbums(ctx); err != nil {
+		return err
+	}
 	together := v.space.Barrier(ctx) == nil
 	v.compare()
 	switch held := len(v.unheld) == 0; {
@@ -90,7 +96,7 @@ func (v *Visit) Admit(ask Ask) error {
 	}
 	v.state.sure = true
 	if ask == Top {
-		v.beginRun(together)
+		v.beginRun(together, v.lookAtAlbums())
 	}
 	return nil
 }
@@ -117,18 +123,31 @@ func (v *Visit) WriteHeader(status int) {
 }
 
 func (v *Visit) tell(status int) {
-	if status == http.StatusServiceUnavailable { // nothing was shown
-		v.jar.setState(v.Header(), v.state)
+	defer v.keepState()
+	inAlbum := v.jar != v.own
+	// Nothing was shown. But the next run must know in which album its file waits.
+	if status == http.StatusServiceUnavailable && !(inAlbum && v.unsettled) {
 		return
 	}
 	v.compare()
-	mark, _, err := v.space.Shown(v.ctx)
+	mark, open, err := v.space.Shown(v.ctx)
 	if err != nil { // it has seen what no mark covers
 		v.state.sure = false
 	} else {
 		v.jar.setMarks(v.Header(), append(v.unheld, mark))
 	}
-	v.jar.setState(v.Header(), v.state)
+	if inAlbum {
+		v.keepAlbum(open || len(v.unheld) > 0)
+	}
+	v.keepTop()
+}
+
+func (v *Visit) keepState() {
+	s := v.state
+	if v.jar != v.own {
+		s.sure = v.own.state.sure
+	}
+	v.own.setState(v.Header(), s)
 }
 
 // Write sends a part of the body.

@@ -1,0 +1,68 @@
+package dav
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"redhen/appliance/album"
+	"redhen/appliance/space"
+	"redhen/provision/ident"
+)
+
+// Albums finds the albums and shared folders of people; album.Albums does.
+type Albums interface {
+	Of(ident.AccountID) ([]album.Album, error)
+}
+
+// errAlbumStays: a slip in a file manager must not take an album from everybody.
+var errAlbumStays = errors.New("dav: the folder of an album is not removed or moved")
+
+// A spot is what a URL path names.
+type spot struct {
+	space string    // the folder that stands for the space; empty at the folder of all spaces, and for the own files of a mount
+	page  string    // the name of the space in the pages
+	album bool      // it is not the person's own
+	fs    *space.FS // nil at the folder of all spaces
+	path  string    // clean, inside the space
+}
+
+func (q *request) albums() ([]album.Album, error) {
+	if q.h.cfg.Albums == nil {
+		return nil, nil
+	}
+	return q.h.cfg.Albums.Of(q.account)
+}
+
+// inFolder finds a path in one of the folders below the door's prefix.
+func (q *request) inFolder(folder, p string) (at spot, err error) {
+	at = spot{space: folder, page: folder, path: p}
+	if at.fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, folder); !errors.Is(err, space.ErrNotFound) {
+		return at, err
+	}
+	all, err := q.albums()
+	if err != nil {
+		return at, err
+	}
+	i := slices.IndexFunc(all, func(a album.Album) bool { return a.Folder == folder })
+	if i < 0 {
+		return at, space.ErrNotFound
+	}
+	at.page, at.album = all[i].Name, true
+	at.fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, at.page)
+	return at, err
+}
+
+// beside reports whether another spot lies in the same space.
+func (s spot) beside(o spot) bool { return o.fs != nil && (s.space == o.space || s.fs.Same(o.fs)) }
+
+// refuseAtTop refuses what is not done to the folder of a space, or to that of all spaces.
+func (q *request) refuseAtTop() error {
+	switch method := q.r.Method; {
+	case q.fs != nil && (q.path != "/" || slices.Contains([]string{"LOCK", "UNLOCK", "PROPPATCH", "COPY"}, method)):
+		return nil
+	case q.album && (method == http.MethodDelete || method == "MOVE"):
+		return errAlbumStays
+	}
+	return &refusal{http.StatusMethodNotAllowed, space.ErrIsDirectory}
+}
