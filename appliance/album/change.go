@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -50,14 +49,24 @@ type Wish struct {
 
 // CleanTitle returns a title on one line, as it is stored.
 func CleanTitle(title string) (string, error) {
-	apart := func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
-	}
-	title = norm.NFC.String(strings.Join(strings.FieldsFunc(strings.ToValidUTF8(title, ""), apart), " "))
-	if title == "" || utf8.RuneCountInString(title) > MaxTitle || len(title) > 255 {
+	if title = oneLine(title); title == "" || title != FitTitle(title) {
 		return "", ErrTitle
 	}
 	return title, nil
+}
+
+// FitTitle makes a title of a name that nobody typed as one: it cuts what is too long.
+func FitTitle(name string) string {
+	letters := []rune(oneLine(name))
+	title := string(letters[:min(len(letters), MaxTitle)])
+	return strings.TrimSpace(strings.ToValidUTF8(title[:min(len(title), 255)], ""))
+}
+
+func oneLine(title string) string {
+	apart := func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
+	}
+	return norm.NFC.String(strings.Join(strings.FieldsFunc(strings.ToValidUTF8(title, ""), apart), " "))
 }
 
 // Make makes an album that a person owns; space.ErrOldBox below Level.
@@ -121,6 +130,8 @@ func (s Albums) Rename(ctx context.Context, who ident.AccountID, name, title str
 func (s Albums) Allow(ctx context.Context, who ident.AccountID, name string, m directory.Member) error {
 	sp, err := s.inUse(who, name, directory.Care)
 	switch {
+	case m.May > directory.Care:
+		return space.ErrNotFound
 	case err != nil || sp.May(m.Account) == m.May:
 		return err
 	case m.Account == sp.Owner:

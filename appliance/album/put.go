@@ -20,6 +20,8 @@ const putters = 8
 type Count struct {
 	// New were put in; Same were there already, with their name and their bytes.
 	New, Same int
+	// Paths has where each new one is, by where it came from.
+	Paths map[string]string
 }
 
 // Put gives files and folders of one space a name in a folder of another: into an album, or out of
@@ -28,7 +30,7 @@ type Count struct {
 func Put(ctx context.Context, to *space.FS, dir string, from *space.FS, paths ...string) (Count, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(putters)
-	p := &putting{to: to, from: from, group: group}
+	p := &putting{to: to, from: from, group: group, count: Count{Paths: map[string]string{}}}
 	var err error
 	for i := 0; i < len(paths) && err == nil; i++ {
 		var info space.Info
@@ -78,6 +80,7 @@ func (p *putting) file(ctx context.Context, src, dst string) error {
 		p.count.Same++
 	default:
 		p.count.New++
+		p.count.Paths[src] = a.Info.Path
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package photos
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -267,6 +268,9 @@ func (l *Library) Offer(ctx context.Context, fs *space.FS, path string, jpeg io.
 	j, err := jobOf(ctx, c, fs, path)
 	if err != nil {
 		return err
+	}
+	if info, err := fs.Stat(ctx, path); err != nil || !fs.MayChange(info.Author) {
+		return cmp.Or(err, space.ErrReadOnly)
 	}
 	drawn, err := io.ReadAll(io.LimitReader(jpeg, maxOffer+1))
 	if err != nil {

@@ -99,6 +99,11 @@ func inFull(v directory.View, e directory.Entry) directory.Entry {
 		people = []string{"name"}
 	case whatGoesOn:
 		people = []string{"space"}
+		if s, ok := v.SpaceByName(e.About["space"]); ok && v.IsAlbum(s) { // its name is by chance, and its title not everybody's
+			owner, _ := v.Account(s.Owner)
+			e.About = maps.Clone(e.About)
+			e.About["space"] = owner.Name
+		}
 	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped":
 		people = []string{"keeper", "name"}
 	}

@@ -133,6 +133,8 @@ type SpaceFacts struct {
 	Title  string // empty: made of the owner, or of the name
 	Owner  string // what friends call whose own files these are
 	Copies int    // wanted
+	// Maker is what friends call the owner of an album. That has no Title here: a report is everybody's.
+	Maker string
 
 	Account  ident.AccountID // that owns it
 	Placed   []ident.BoxID   // where the circle wants its copies; boxes that are gone may be among them
@@ -174,6 +176,8 @@ func readSpace(v directory.View, s directory.Space, names map[ident.AccountID]st
 	f := SpaceFacts{ID: s.ID, Name: s.Name, Title: s.Title, Copies: s.WantedCopies(), Account: s.Owner}
 	if owner, _ := v.Account(s.Owner); owner.Space == s.ID {
 		f.Owner = names[s.Owner]
+	} else if s.Name == directory.AlbumName(s.ID) {
+		f.Title, f.Maker = "", names[s.Owner]
 	}
 	r := v.Roster()
 	p, _ := v.Placement(s.ID)

@@ -153,7 +153,9 @@ func (t *tally) spaces() []Space {
 	for _, sf := range t.f.Circle.Spaces {
 		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, Wanted: sf.Copies, Houses: []string{}}
 		t.countHosts(&s, sf)
-		if s.Title == "" {
+		if sf.Maker != "" {
+			s.Title = t.f.Words.Say("space.albums", "name", sf.Maker)
+		} else if s.Title == "" {
 			s.Title = titleWords(t.f.Words, orElse(sf.Owner, sf.Name))
 		}
 		lead, known := t.leader(sf.ID)

@@ -55,10 +55,21 @@ func spacesWords(w *words.Words, spaces []Space) string {
 
 // shortList names three things at most, and counts the rest.
 func shortList(w *words.Words, names []string, noun string) string {
-	if len(names) > 3 {
+	if names = once(names); len(names) > 3 {
 		names = append(names[:2:2], w.Count(len(names)-2, noun))
 	}
 	return w.List(names)
+}
+
+// once returns each name once: the albums of a person share theirs.
+func once(names []string) (list []string) {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !seen[name] {
+			seen[name], list = true, append(list, name)
+		}
+	}
+	return list
 }
 
 func spaceWords(w *words.Words, s Space) string {

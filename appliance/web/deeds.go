@@ -32,7 +32,7 @@ func (q *request) matters(r status.Report) ([]deed, []status.Fault) {
 // deeds lists what whoever looks has to do.
 func (q *request) deeds(r status.Report) (list []deed) {
 	if q.IsKeeper() {
-		list = q.atTheDoor()
+		list = append(q.atTheDoor(), q.orphans()...)
 	}
 	for _, p := range r.Petitions {
 		if asks(p, q.Who.Account) {

@@ -44,7 +44,11 @@ func (q *request) safety() *safety {
 	}
 	s := &safety{Report: r, Calm: r.Mine(q.Words, q.Who.Name, q.IsKeeper()), Drawing: drawing.Circle(r, q.Words), Days: q.diary(r)}
 	s.Deeds, s.Told = q.matters(r)
-	s.Spaces = slices.Clone(s.Spaces) // the report is everybody's
+	said := map[string]bool{}                                                                 // albums that are kept alike have one line
+	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (again bool) { // the report is everybody's
+		again, said[sp.Words] = said[sp.Words], true
+		return again
+	})
 	slices.SortStableFunc(s.Spaces, func(a, b status.Space) int { return q.rank(a) - q.rank(b) })
 	s.Broken = slices.ContainsFunc(r.Houses, func(h status.House) bool {
 		return h.Reached.How == status.Through || h.Reached.How == status.Away

@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
+	"redhen/appliance/web/albums"
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/lately"
 	"redhen/provision/alphabet"
@@ -26,18 +27,38 @@ const (
 	photosOfWeek = 8
 )
 
-// things is what Home shows of a person's own.
+// things is what Home shows of a person's own, and what others show them.
 type things struct {
 	gallery.Glance
 	Wait  string // why there is nothing yet
 	Files []fileLine
 	Eggs  *clutch
 	Offer bool // of the card for the fridge
+	Shown albums.Shown
 }
 
 type fileLine struct{ Name, URL, Kind, Where, When string }
 
-func (q *request) things(patience time.Duration) (t things) {
+func (q *request) things(patience time.Duration) things {
+	t := q.ownThings(patience)
+	if q.albums != nil {
+		t.Shown = q.albums.Shown(q.Request)
+	}
+	return t
+}
+
+// orphans asks a keeper about albums that have nobody left.
+func (q *request) orphans() []deed {
+	if q.albums == nil {
+		return nil
+	}
+	if ask, ok := q.albums.Question(q.Request); ok {
+		return []deed{{Key: "orphans", Head: ask.Head, Text: ask.Text, Path: ask.Path, Button: q.Say("deed.answer")}}
+	}
+	return nil
+}
+
+func (q *request) ownThings(patience time.Duration) (t things) {
 	ctx, end := context.WithTimeout(q.R.Context(), patience)
 	defer end()
 	fs, err := q.cfg.Spaces.Space(ctx, q.Who.Account, q.Who.Name)

@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/alarm"
+	"redhen/appliance/album"
 	"redhen/appliance/api"
 	"redhen/appliance/circle"
 	"redhen/appliance/firstboot"
@@ -29,6 +30,7 @@ import (
 	"redhen/appliance/trash"
 	"redhen/appliance/upload"
 	"redhen/appliance/web/agenda"
+	"redhen/appliance/web/albums"
 	"redhen/appliance/web/bring"
 	"redhen/appliance/web/care"
 	"redhen/appliance/web/connect"
@@ -241,6 +243,8 @@ type Config struct {
 	Organizer *organizer.Organizer
 	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
 	Photos *photos.Library
+	// Albums are what people show each other; nil: there are no pages for that.
+	Albums *album.Albums
 	// Previews and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
 	Previews *preview.Maker
 	Uploads  *upload.Uploads
@@ -303,6 +307,7 @@ type Server struct {
 
 	files   *files.Pages
 	gallery *gallery.Pages
+	albums  *albums.Pages // may be nil
 	connect *connect.Pages
 	shorts  *shorts
 	guesses *guesses
@@ -320,8 +325,12 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
-	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
+	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
 	s.gallery = &gallery.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.files}
+	if cfg.Albums != nil {
+		s.gallery.Albums, s.gallery.Talk = cfg.Albums, album.NewTalk(*cfg.Albums, cfg.Ran)
+		s.albums = albums.New(s.gallery, cfg.Ran)
+	}
 	s.connect = &connect.Pages{
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
 		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
@@ -340,7 +349,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -402,6 +411,9 @@ func (s *Server) routes() {
 	s.member("GET /live/home/things", (*request).liveThings)
 	s.mount(s.files.Routes())
 	s.mount(s.gallery.Routes())
+	if s.albums != nil {
+		s.mount(s.albums.Routes())
+	}
 	s.mount((&agenda.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
 
 	s.member("GET /circle", (*request).circlePage)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -102,7 +103,7 @@ func whereabouts(r status.Report) (lines []string) {
 	var kept []string // after the names
 	whose := map[string][]string{}
 	for _, s := range r.Spaces {
-		if title, how, ok := strings.Cut(s.Words, ": "); ok && s.Name != "" {
+		if title, how, ok := strings.Cut(s.Words, ": "); ok && s.Name != "" && !slices.Contains(whose[how], title) {
 			if whose[how] == nil {
 				kept = append(kept, how)
 			}

@@ -173,7 +173,7 @@ func (p place) move(f *page.Form) error {
 		f.Errors["to"] = p.sentence(err)
 		return p.again(f)
 	}
-	n := p.result("did.move", a, "to", folderName(to, p.Say("files.title")))
+	n := p.result("did.move", a, "to", folderName(to, p.top()))
 	n.UndoBy(p.urlOf("/files", space.Join(to, a.Info.Name))+"?do=move", p.Say("undo"), "to", dir)
 	return p.backTo(dir, n)
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	"redhen/appliance/album"
 	"redhen/appliance/kind"
 	"redhen/appliance/photos/taken"
 	"redhen/appliance/preview"
@@ -22,7 +23,8 @@ type place struct {
 	space string
 	path  string // clean
 	fs    *space.FS
-	inbox *Inbox // nil: what is uploaded goes to path
+	album *album.Album // nil: they are the person's own
+	inbox *Inbox       // nil: what is uploaded goes to path
 }
 
 // place finds what a path under /files/, /get/ or /removed/ means.
@@ -31,7 +33,10 @@ func (q *request) place() (p place, err error) {
 	if p.path, err = space.Clean("/" + q.R.PathValue("path")); err != nil {
 		return p, err
 	}
-	p.fs, err = q.cfg.Spaces.Space(q.R.Context(), q.Who.Account, p.space)
+	if p.fs, err = q.cfg.Spaces.Space(q.R.Context(), q.Who.Account, p.space); err != nil {
+		return p, err
+	}
+	p.album, err = q.Album(q.Request, p.space)
 	return p, err
 }
 
@@ -56,6 +61,9 @@ type line struct {
 	Size            string
 	When            string
 	Dir             bool
+	Fixed           bool   // it is not the person's to change
+	Show            string // the page that shows it to somebody; empty in an album
+	Keep            string // takes it from an album into one's own files; else empty
 
 	// In a list: the folder that it is, and its page, if that is not the first.
 	Folder string
@@ -102,7 +110,12 @@ func (p place) kept(s status.Space) string {
 
 func (p place) line(info space.Info, where bool) line {
 	l := line{Name: info.Name, Shown: alphabet.Shown(info.Name), URL: p.urlOf("/files", info.Path), Get: p.urlOf("/get", info.Path), Zip: p.urlOf("/zip", info.Path), Kind: "folder",
-		Dir: info.Dir, When: p.When(info.ModTime)}
+		Dir: info.Dir, When: p.When(info.ModTime), Fixed: !p.fs.MayChange(info.Author)}
+	if picked := "?space=" + url.QueryEscape(p.space) + "&pick=" + url.QueryEscape(info.Path); p.album != nil {
+		l.Keep = "/albums/keep" + picked
+	} else if p.cfg.Albums != nil {
+		l.Show = "/albums/show" + picked
+	}
 	if !info.Dir {
 		k, known := kind.OfName(info.Name)
 		l.Size, l.Kind = p.Words.Bytes(info.Size), string(k.Class)
@@ -116,14 +129,14 @@ func (p place) line(info space.Info, where bool) line {
 	if where {
 		dir, _ := space.Split(info.Path)
 		if l.Where = alphabet.Shown(dir); dir == "/" {
-			l.Where = p.Say("files.title")
+			l.Where = p.top()
 		}
 	}
 	return l
 }
 
 func (p place) crumbs() []crumb {
-	list := []crumb{{p.Say("files.title"), p.urlOf("/files", "/")}}
+	list := []crumb{{p.top(), p.urlOf("/files", "/")}}
 	at := "/"
 	for _, name := range strings.Split(strings.Trim(p.path, "/"), "/") {
 		if name != "" {

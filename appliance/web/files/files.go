@@ -7,6 +7,7 @@ import (
 	"embed"
 	"time"
 
+	"redhen/appliance/album"
 	"redhen/appliance/preview"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
@@ -48,6 +49,8 @@ type Config struct {
 	Trash  trash.Trash
 	Ran    func() time.Time // with a monotonic reading, by which things in memory end
 
+	// Albums are those of the circle; with nil people have their own files alone.
+	Albums *album.Albums
 	// Previews makes the small pictures of the whole box; with nil the pages have their own.
 	Previews *preview.Maker
 	// Uploads are those of the whole box; with nil the pages have their own.
@@ -90,6 +93,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /removed/{space}/{which}":     p.handler((*request).forGood),
 		"GET /zip/{space}/{path...}":        p.handler((*request).asZip),
 		"GET /live/kept/{space}":            p.handler((*request).liveKept),
+		"GET /live/files/{space}":           p.handler((*request).liveList),
+		"GET /live/files/{space}/{path...}": p.handler((*request).liveList),
 		"GET /live/where/{space}/{path...}": p.handler((*request).liveWhere),
 
 		"POST /upload/{space}/{path...}": p.handler((*request).beginUpload),

@@ -115,6 +115,11 @@ type filesBody struct {
 	Pick    bool
 	Folders []string
 	In      string
+
+	Shows  bool        // there are albums
+	Albums []AlbumLink // that the search found
+	Shared *shared     // nil for one's own files
+	Fixed  bool        // the person may only look
 }
 
 // choice is one way to look at a list.
@@ -125,19 +130,31 @@ type choice struct {
 }
 
 func (p place) showFolder(f *page.Form) error {
+	body, err := p.folder()
+	if err != nil {
+		return err
+	}
+	return p.Show("files", page.Page{Title: body.Name, Tab: "files", Form: f, Body: body, Wide: true, Live: body.Where.Growing || body.Shared != nil})
+}
+
+func (p place) folder() (filesBody, error) {
 	body := filesBody{Space: p.space, URL: p.urlOf("/files", p.path), Removed: p.urlOf("/removed", ""), Crumbs: p.crumbs(),
-		Zip: p.urlOf("/zip", p.path), Begin: p.urlOf("/upload", p.path), In: p.path, Where: p.where()}
+		Zip: p.urlOf("/zip", p.path), Begin: p.urlOf("/upload", p.path), In: p.path, Where: p.where(),
+		Shared: p.shared(), Fixed: p.fs.ReadOnly(), Shows: p.cfg.Albums != nil}
 	_, name := space.Split(p.path)
 	if body.Name = alphabet.Shown(name); name == "" {
-		body.Name = p.Say("files.title")
+		body.Name = p.top()
 	}
 	asked := p.R.URL.Query()
 	body.Query = strings.TrimSpace(asked.Get("q"))
 	body.Pick = asked.Has("pick") && body.Query == ""
 	by := p.order()
 	list, more, err := p.list(body.Query, by)
+	if err == nil && p.album == nil {
+		body.Albums, err = p.AlbumsCalled(p.Request, body.Query)
+	}
 	if err != nil {
-		return err
+		return body, err
 	}
 	at := p.turn(list, &body)
 	body.More = more && at+maxLines >= len(list)
@@ -158,11 +175,9 @@ func (p place) showFolder(f *page.Form) error {
 		}
 	}
 	if body.Pick {
-		if body.Folders, err = p.folders(); err != nil {
-			return err
-		}
+		body.Folders, err = p.folders()
 	}
-	return p.Show("files", page.Page{Title: body.Name, Tab: "files", Form: f, Body: body, Wide: true, Live: body.Where.Growing})
+	return body, err
 }
 
 // list returns a folder, or what a search finds; more says that there may be more.

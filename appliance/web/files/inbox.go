@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"time"
@@ -10,8 +11,8 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// Inbox lets other pages take uploads into a person's own space as these pages do, in one form
-// or in pieces, and decide themselves into which folders they go.
+// Inbox lets other pages take uploads into a person's own space, or the {space} of their address,
+// as these pages do, in one form or in pieces, and decide themselves into which folders they go.
 type Inbox struct {
 	// Folder returns that of a file whose bytes are here; it is made if it is missing.
 	// modified is the file's own time, zero when it is not known.
@@ -79,7 +80,7 @@ func (p *Pages) Zip(q *page.Request, fs *space.FS, name string, infos []space.In
 }
 
 func (p *Pages) inbox(q *page.Request, in *Inbox) (place, error) {
-	q.R.SetPathValue("space", q.Who.Name)
+	q.R.SetPathValue("space", cmp.Or(q.R.PathValue("space"), q.Who.Name))
 	at, err := (&request{p, q}).place()
 	at.inbox = in
 	return at, err

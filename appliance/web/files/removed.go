@@ -18,7 +18,8 @@ type removedBody struct {
 	Space, Files, Post string
 	Lines              []removedLine
 	Next               string
-	URL                string
+	URL, Top           string
+	ForGood            bool          // is offered
 	OldBoxes           string        // why nothing can be removed for good
 	Went               []status.Line // for room, the latest first
 }
@@ -46,8 +47,11 @@ func (q *request) removedPage() error {
 	if body.OldBoxes, err = q.oldBoxes(); err != nil {
 		return err
 	}
-	if body.Went, err = q.cfg.Status.RoomMade(q.Who.Account, q.Words, wentLines); err != nil {
-		return err
+	body.Top, body.ForGood = p.top(), body.OldBoxes == "" && p.cares()
+	if p.album == nil {
+		if body.Went, err = q.cfg.Status.RoomMade(q.Who.Account, q.Words, wentLines); err != nil {
+			return err
+		}
 	}
 	if next != "" {
 		body.Next = "?from=" + url.QueryEscape(next)
@@ -61,14 +65,9 @@ func (q *request) removedPage() error {
 
 // oldBoxes says whose boxes must be updated before anything is removed for good; empty: nobody's.
 func (q *request) oldBoxes() (string, error) {
-	boxes, err := q.cfg.Trash.Behind()
-	if len(boxes) == 0 {
+	names, err := q.OldBoxes(q.Request)
+	if len(names) == 0 {
 		return "", err
-	}
-	var names []string
-	people := q.people()
-	for _, b := range boxes {
-		names = append(names, q.Say("removed.old.box", "place", q.Words.Place(b.Name, b.House), "keeper", people[b.Keeper]))
 	}
 	return q.Say("removed.old", "n", len(names), "boxes", q.Words.List(names)), nil
 }

@@ -35,7 +35,7 @@ func (p place) several(f *page.Form) error {
 		return p.removeSeveral(infos)
 	case "zip":
 		_, name := space.Split(p.path)
-		return p.sendZip(cmp.Or(name, p.space), infos)
+		return p.sendZip(cmp.Or(name, p.topFolder()), infos)
 	}
 	return space.ErrNotFound
 }
@@ -92,7 +92,7 @@ func (p place) moveSeveral(infos []space.Info, dir string) error {
 	if len(t.names) == 0 && len(t.lines) == 0 {
 		return p.backTo(p.path, page.Note{Text: p.Say("did.nothing")})
 	}
-	n := p.tallied(t, p.Say("several.moved", "n", len(t.names), "name", t.first(), "to", folderName(to, p.Say("files.title"))))
+	n := p.tallied(t, p.Say("several.moved", "n", len(t.names), "name", t.first(), "to", folderName(to, p.top())))
 	if len(t.names) > 0 {
 		n.UndoBy(p.urlOf("/files", to)+"?do=several", p.Say("undo"), "what", "move", "to", p.path, "picks", strings.Join(t.names, "/"))
 	}

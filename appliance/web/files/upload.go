@@ -154,7 +154,7 @@ func (u *uploaded) offer(p place, n *page.Note) {
 	var fresh, old []string
 	name := ""
 	for _, a := range u.beside {
-		if !u.paths[a.Meant] && times[a.Meant] == 1 && len(old) < maxReplaced {
+		if p.mayReplace(a.Meant) && !u.paths[a.Meant] && times[a.Meant] == 1 && len(old) < maxReplaced {
 			fresh, old = append(fresh, a.Info.Path[1:]), append(old, a.Meant[1:])
 			name = a.Info.Name
 		}
@@ -164,6 +164,15 @@ func (u *uploaded) offer(p place, n *page.Note) {
 	}
 	n.Lines = append(n.Lines, p.Say("upload.beside", "n", len(old), "old", path.Base(old[0]), "name", name))
 	n.UndoBy(p.urlOf("/files", p.path)+"?do=replace", p.Say("upload.replace", "n", len(old)), "new", strings.Join(fresh, pathSep), "old", strings.Join(old, pathSep))
+}
+
+// mayReplace reports whether what has a path is the person's to change.
+func (p place) mayReplace(path string) bool {
+	if p.cares() {
+		return true
+	}
+	info, err := p.fs.Stat(p.R.Context(), path)
+	return err == nil && p.fs.MayChange(info.Author)
 }
 
 const (

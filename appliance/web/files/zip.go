@@ -28,7 +28,7 @@ func (q *request) asZip() error {
 	}
 	name := info.Name
 	if name == "" {
-		name = p.space
+		name = p.topFolder()
 	}
 	return p.sendZip(name, []space.Info{info})
 }

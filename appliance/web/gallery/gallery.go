@@ -14,6 +14,7 @@ import (
 	"embed"
 	"net/url"
 
+	"redhen/appliance/album"
 	"redhen/appliance/photos"
 	"redhen/appliance/space"
 	"redhen/appliance/web/files"
@@ -25,12 +26,15 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// Pages are the pages; all fields are needed. They are safe for concurrent use.
+// Pages are the pages; all fields but the last two are needed. They are safe for concurrent use.
 type Pages struct {
 	Library *photos.Library
 	Spaces  files.Spaces
 	// Files takes the uploads and packs the zips.
 	Files *files.Pages
+	// Albums and Talk are nil where people have their own photos alone.
+	Albums *album.Albums
+	Talk   *album.Talk
 }
 
 // Routes lists what people who are logged in may open, and send.
@@ -40,11 +44,12 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /photos/several":   p.handler((*view).several),
 		"GET /photos/duplicates": p.handler((*view).duplicates),
 
-		"GET /photo/{space}/{path...}":  p.handler((*view).photo),
-		"POST /photo/{space}/{path...}": p.handler((*view).change),
-		"GET /print/{space}/{path...}":  p.handler((*view).print),
-		"POST /print/{space}/{path...}": p.handler((*view).offer),
-		"GET /screen/{space}/{path...}": p.handler((*view).screen),
+		"GET /photo/{space}/{path...}":      p.handler((*view).photo),
+		"POST /photo/{space}/{path...}":     p.handler((*view).change),
+		"GET /live/photo/{space}/{path...}": p.handler((*view).liveTalk),
+		"GET /print/{space}/{path...}":      p.handler((*view).print),
+		"POST /print/{space}/{path...}":     p.handler((*view).offer),
+		"GET /screen/{space}/{path...}":     p.handler((*view).screen),
 
 		"POST /photos/add":           func(q *page.Request) error { return p.Files.Receive(q, inbox(q)) },
 		"POST /photos/add/{path...}": func(q *page.Request) error { return p.Files.Begin(q, inbox(q)) },
@@ -60,12 +65,13 @@ type view struct {
 	space string
 	path  string // clean
 	fs    *space.FS
-	query string // what is searched for; links keep it
+	album *album.Album // nil: the photos are the person's own
+	query string       // what is searched for; links keep it
 }
 
 func (p *Pages) handler(fn func(*view) error) page.Handler {
 	return func(q *page.Request) error {
-		v, err := p.view(q, cmp.Or(q.R.PathValue("space"), q.Who.Name))
+		v, err := p.view(q, cmp.Or(q.R.PathValue("space"), q.R.URL.Query().Get("space"), q.Who.Name))
 		if err != nil {
 			return err
 		}
@@ -79,7 +85,19 @@ func (p *Pages) handler(fn func(*view) error) page.Handler {
 
 func (p *Pages) view(q *page.Request, name string) (*view, error) {
 	fs, err := p.Spaces.Space(q.R.Context(), q.Who.Account, name)
-	return &view{Pages: p, Request: q, space: name, fs: fs}, err
+	if err != nil {
+		return nil, err
+	}
+	a, err := p.Files.Album(q, name)
+	return &view{Pages: p, Request: q, space: name, fs: fs, album: a}, err
+}
+
+// home is the address of the page that has all photos of the space.
+func (v *view) home() string {
+	if v.album != nil {
+		return "/albums/" + v.space
+	}
+	return "/photos"
 }
 
 func (v *view) order() (*photos.Order, error) { return v.Library.Order(v.R.Context(), v.fs) }

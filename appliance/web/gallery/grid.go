@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/photos"
 	"redhen/appliance/space"
+	"redhen/appliance/web/files"
 	"redhen/appliance/web/page"
 )
 
@@ -27,6 +28,8 @@ type gridBody struct {
 	Months              []Month
 	Years               []jump
 	Newer, Older        string
+	Shows               bool              // there are albums
+	Albums              []files.AlbumLink // that the search found
 }
 
 // jump leads to a year or a month.
@@ -43,6 +46,10 @@ func (v *view) grid() error {
 	}
 	o, filter := search(all, v.query)
 	b := gridBody{Title: v.Say("photos.title"), Space: v.space, Query: v.query, Empty: all.Len() == 0, Count: o.Len(), Most: maxPicked}
+	b.Shows = v.Albums != nil
+	if b.Albums, err = v.Files.AlbumsCalled(v.Request, v.query); err != nil {
+		return err
+	}
 	switch filter {
 	case photos.Filter{Favourites: true}:
 		b.Title, b.Liked = v.Say("photos.favourites"), true
@@ -55,10 +62,10 @@ func (v *view) grid() error {
 		b.Years = v.years(o, o.At(from).Taken)
 	}
 	if from > 0 {
-		b.Newer = v.within("/photos", "before", cursorOf(o.At(from)))
+		b.Newer = v.within(v.home(), "before", cursorOf(o.At(from)))
 	}
 	if to < o.Len() {
-		b.Older = v.within("/photos", "from", cursorOf(o.At(to)))
+		b.Older = v.within(v.home(), "from", cursorOf(o.At(to)))
 	}
 	return v.Show("photos", page.Page{Title: b.Title, Tab: "home", Body: b, Wide: true, Style: "gallery.css"})
 }
@@ -117,10 +124,10 @@ func (v *view) years(o *photos.Order, now time.Time) (list []jump) {
 	for i, m := range months {
 		year := strconv.Itoa(m.Year)
 		if i == 0 || m.Year != months[i-1].Year {
-			list = append(list, jump{Text: year, URL: v.within("/photos", "to", year), Now: m.Year == now.Year()})
+			list = append(list, jump{Text: year, URL: v.within(v.home(), "to", year), Now: m.Year == now.Year()})
 		}
 		if y := &list[len(list)-1]; y.Now && open {
-			to := v.within("/photos", "to", fmt.Sprintf("%04d-%02d", m.Year, m.Month))
+			to := v.within(v.home(), "to", fmt.Sprintf("%04d-%02d", m.Year, m.Month))
 			y.Months = append(y.Months, jump{Text: v.monthName(m.Month), URL: to, Now: m.Month == now.Month()})
 		}
 	}

@@ -25,6 +25,10 @@ type photoBody struct {
 	Plays                    bool   // it is a film that browsers may know
 	Blank                    bool   // there is no picture of it, and there will be none
 	Newer, Older             *neighbour
+	Words                    string // its caption
+	Fixed                    bool   // it is not the person's to change
+	Show, Keep               string // where it is shown to somebody, and kept from an album; one is empty
+	Talk                     *talk  // nil outside of albums
 }
 
 // neighbour is the photo beside one.
@@ -65,6 +69,9 @@ func (v *view) photo() error {
 	b := v.describe(o.At(i))
 	b.Blank = v.blank(o.At(i))
 	b.Newer, b.Older = v.neighbour(o, i-1), v.neighbour(o, i+1)
+	if err := v.company(o.At(i), &b); err != nil {
+		return err
+	}
 	return v.Show("photo", page.Page{Title: b.Day, Tab: "home", Body: b, Wide: true, Style: "gallery.css"})
 }
 
@@ -76,7 +83,7 @@ func (v *view) describe(ph photos.Photo) photoBody {
 		Shot: v.shot(ph, day), Taken: ph.Taken, Day: day, Name: alphabet.Shown(name), Folder: v.shownPath(dir), Facts: v.facts(ph),
 		Get: v.urlOf("/get", ph.Path), File: v.urlOf("/files", dir) + "?at=" + url.QueryEscape(name), Screen: v.screenOf(ph), Plays: ph.Film && k.Shown(),
 	}
-	b.Back = v.within("/photos", "at", ph.Path) + "#" + b.ID
+	b.Back = v.within(v.home(), "at", ph.Path) + "#" + b.ID
 	if ph.Printed && k.Media != "image/gif" && k.Media != "image/avif" { // those may be clear, and let it through
 		b.Under = b.Print
 	}
@@ -105,6 +112,9 @@ func (v *view) neighbour(o *photos.Order, i int) *neighbour {
 // shownPath is a path as people read it: "Photos / 2024 / 07".
 func (v *view) shownPath(path string) string {
 	if path == "/" {
+		if v.album != nil {
+			return v.album.Title
+		}
 		return v.Say("files.title")
 	}
 	return strings.ReplaceAll(alphabet.Shown(path[1:]), "/", " / ")
@@ -134,16 +144,18 @@ func (v *view) change() error {
 	}
 	ph := o.At(i)
 	here := v.within(v.urlOf("/photo", ph.Path))
-	switch f.Get("what") {
-	case "like":
+	switch what := f.Get("what"); {
+	case v.album != nil && (what == "like" || what == "say" || what == "unsay"):
+		return v.speak(ph, f)
+	case what == "like":
 		if err := v.Library.SetFavourite(v.R.Context(), v.fs, ph.Path, f.Get("on") == "yes"); err != nil {
 			return err
 		}
 		v.Redirect(here)
 		return nil
-	case "date":
+	case what == "date":
 		return v.date(ph, f, here)
-	case "remove":
+	case what == "remove":
 		return v.remove(o, []photos.Photo{ph}, v.after(o, i), here)
 	}
 	return space.ErrNotFound
@@ -156,7 +168,7 @@ func (v *view) after(o *photos.Order, i int) string {
 			return n.URL
 		}
 	}
-	return v.within("/photos")
+	return v.within(v.home())
 }
 
 func (v *view) date(ph photos.Photo, f *page.Form, here string) error {

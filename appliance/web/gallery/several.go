@@ -39,7 +39,7 @@ func (v *view) several() error {
 	case len(list) == 0:
 		v.Tell(back, page.Note{Bad: true, Text: v.Say("several.none")})
 		return nil
-	case what == "like":
+	case what == "like" && v.album == nil:
 		return v.like(list, back)
 	case what == "zip":
 		return v.zip(list)
@@ -104,7 +104,11 @@ func (v *view) zip(list []photos.Photo) error {
 		v.Redirect(v.urlOf("/get", infos[0].Path) + "?save")
 		return nil
 	}
-	return v.Files.Zip(v.Request, v.fs, v.Say("photos.title"), infos)
+	name := v.Say("photos.title")
+	if v.album != nil {
+		name = v.album.Folder
+	}
+	return v.Files.Zip(v.Request, v.fs, name, infos)
 }
 
 // removal is what became of files that were to be removed.
@@ -122,6 +126,9 @@ func (r *removal) add(v *view, path string) bool {
 	switch {
 	case err == nil:
 		r.nodes = append(r.nodes, info.Node.String())
+	case errors.Is(err, space.ErrReadOnly):
+		r.lines = append(r.lines, v.Say("album.out.theirs", "name", v.shownPath(path)))
+		return false
 	case !errors.Is(err, space.ErrNotFound):
 		r.lines = append(r.lines, v.Say("upload.failed", "name", v.shownPath(path), "why", space.ExplainIn(v.Words, err).String()))
 		return false
@@ -136,9 +143,16 @@ func (r *removal) note(v *view, text string, n int, back string) page.Note {
 		note.Text = v.Say("several.failed")
 	}
 	if len(r.nodes) > 0 {
-		note.UndoBy("/photos/several", v.Say("undo"), "what", "undo", "node", strings.Join(r.nodes, " "), "count", strconv.Itoa(n), "back", back)
+		note.UndoBy(v.severalURL(), v.Say("undo"), "what", "undo", "node", strings.Join(r.nodes, " "), "count", strconv.Itoa(n), "back", back)
 	}
 	return note
+}
+
+func (v *view) severalURL() string {
+	if v.album != nil {
+		return "/photos/several?space=" + v.space
+	}
+	return "/photos/several"
 }
 
 // remove removes photos with all their files, or a copy would take the place of each. Then it
@@ -163,6 +177,9 @@ func (v *view) remove(o *photos.Order, list []photos.Photo, next, back string) e
 		}
 	}
 	n := r.note(v, v.Say("photos.removed", "n", gone), gone, back)
+	if v.album != nil && gone > 0 {
+		n.Text = v.Say("album.out.done", "n", gone)
+	}
 	if copies > 0 {
 		n.Lines = append(n.Lines, v.Say("twins.removed", "n", copies))
 	}

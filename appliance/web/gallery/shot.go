@@ -28,6 +28,10 @@ type Shot struct {
 	// Waits says that its print is yet to be made: until then it may be blurred.
 	Waits                 bool
 	Film, Live, Favourite bool
+	// Path is that of its file.
+	Path string
+	// Comments counts those that it has in an album.
+	Comments int
 }
 
 // Month is photos of one month.
@@ -90,8 +94,8 @@ func (v *view) shot(ph photos.Photo, day string) Shot {
 	_, name := space.Split(ph.Path)
 	s := Shot{
 		ID: "p" + ph.Tag, URL: v.within(v.urlOf("/photo", ph.Path)), Print: v.urlOf("/print", ph.Path) + "?v=" + ph.Tag,
-		Alt: day + ", " + alphabet.Shown(name), Shape: shapeOf(ph.Width, ph.Height), Film: ph.Film, Live: ph.Live != "", Favourite: ph.Favourite,
-		Waits: !ph.Printed && !ph.None,
+		Alt: day + ", " + alphabet.Shown(name), Shape: shapeOf(ph.Width, ph.Height), Film: ph.Film, Live: ph.Live != "", Favourite: ph.Favourite && v.album == nil,
+		Waits: !ph.Printed && !ph.None, Path: ph.Path,
 	}
 	switch {
 	case s.Film:
@@ -102,7 +106,7 @@ func (v *view) shot(ph photos.Photo, day string) Shot {
 	if s.Favourite {
 		s.Alt = v.Say("photos.favourite") + ", " + s.Alt
 	}
-	if !ph.Printed && forBrowsers(name) {
+	if !ph.Printed && !v.fs.ReadOnly() && forBrowsers(name) {
 		s.Draw = v.urlOf("/get", ph.Path)
 	}
 	return s

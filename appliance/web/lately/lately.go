@@ -1,4 +1,4 @@
-// Package lately knows what is new in a person's own space. To find that out may take a reading
+// Package lately knows what is new in a space. To find that out may take a reading
 // of all names, or a house far away: so it is done beside the request, and kept for the next.
 package lately
 
@@ -22,7 +22,7 @@ const (
 // Look reads a T, as long as its context lasts: longer than the request that gave it.
 type Look[T any] func(context.Context, *space.FS) (T, error)
 
-// Reader keeps one T for each person and language. It is safe for concurrent use.
+// Reader keeps one T for each person, space and language. It is safe for concurrent use.
 type Reader[T any] struct {
 	now      func() time.Time
 	rightFor time.Duration // without word of a change: a box that has no copy of the space gets none
@@ -34,6 +34,7 @@ type Reader[T any] struct {
 
 type asker struct {
 	who ident.AccountID
+	of  ident.ShardID
 	in  *words.Words
 }
 
@@ -86,7 +87,7 @@ func (r *Reader[T]) Forget(who ident.AccountID) {
 func (r *Reader[T]) renew(ctx context.Context, fs *space.FS, look Look[T]) (*reading[T], <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	key := asker{fs.Account(), words.In(ctx)}
+	key := asker{fs.Account(), fs.Identity().Shard, words.In(ctx)}
 	k, had := r.kept[key]
 	if !had {
 		k = &reading[T]{}

@@ -90,9 +90,9 @@ for (const part of document.querySelectorAll("[data-live]")) {
       if (answer.status === 200) {
         const html = await answer.text();
         const { mend } = "mend" in part.dataset ? await import("./mend.mjs") : {};
-        const used = !mend && (part.querySelector("details[open]") || part.contains(document.activeElement));
+        const used = part.closest(".choosing") || !mend && (part.querySelector("details[open]") || part.contains(document.activeElement));
         tag = used ? "" : answer.headers.get("ETag");
-        if (mend) mend(part, html);
+        if (mend && !used) mend(part, html);
         else if (!used) part.innerHTML = html;
         if (said() !== last) say(last = said());
       }
@@ -102,7 +102,7 @@ for (const part of document.querySelectorAll("[data-live]")) {
       if (since && Date.now() - since >= patience) say(status.dataset.silent, "silent");
     }
     clearTimeout(next);
-    next = setTimeout(look, 2000);
+    next = setTimeout(look, "often" in part.dataset ? 800 : 2000); // what friends do is seen within two seconds
   };
   document.addEventListener("visibilitychange", () => {
     since = 0; // nobody waited while it was hidden

@@ -59,7 +59,7 @@ const show = async ({ url, page }) => {
   const stage = document.importNode(fresh, true);
   stage.querySelector("video[controls]")?.load();
   await Promise.race([stage.querySelector(".view img:last-of-type")?.decode().catch(() => {}), new Promise((resolve) => setTimeout(resolve, 80))]);
-  const focus = [".turn[rel=next]", ".turn[rel=prev]", ".back", ".like button", ".menu > summary"].find((name) => part(name) === document.activeElement);
+  const focus = [".talk textarea", ".turn[rel=next]", ".turn[rel=prev]", ".back", ".like button", ".menu > summary"].find((name) => part(name) === document.activeElement);
   main.querySelector(".note")?.remove();
   main.querySelector(".stage").replaceWith(...[page.querySelector(".note"), stage].filter(Boolean));
   if (focus) (part(focus) ?? part(".back")).focus();
@@ -92,7 +92,7 @@ const turn = (rel, swiped) => {
 
 const leave = () => {
   const from = document.referrer.startsWith(`${location.origin}/`) ? new URL(document.referrer).pathname : "";
-  if (history.length > 1 && /^\/(photos.*|files\/.*)?$/.test(from)) history.back();
+  if (history.length > 1 && /^\/(photos.*|albums\/[^/]*|files\/.*)?$/.test(from)) history.back();
   else location.href = part(".back").href;
 };
 

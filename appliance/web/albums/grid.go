@@ -1,0 +1,153 @@
+package albums
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"redhen/appliance/album"
+	"redhen/appliance/photos/taken"
+	"redhen/appliance/space"
+	"redhen/appliance/web/files"
+	"redhen/appliance/web/gallery"
+	"redhen/appliance/web/page"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/manifest"
+)
+
+// gridBody is the photos of one album.
+type gridBody struct {
+	gallery.Rows
+	Name, Title, Home, Live string
+	Company                 string
+	Adds, Cares             bool
+	First                   bool // the person has no other album
+	Others                  bool // it has files, and none is a photo
+	Most                    int  // that can be chosen at once
+	Errands                 []page.Note
+}
+
+func (a *inside) gridBody() (b gridBody, err error) {
+	b = gridBody{
+		Name: a.Name, Title: a.Title, Home: a.home(), Live: "/live" + a.home() + "?" + a.R.URL.RawQuery, Company: a.gallery.Files.Company(a.Request, a.Album),
+		Adds: a.May >= directory.Add, Cares: a.May == directory.Care, Most: gallery.MaxPicked, Errands: a.errands.notes(a.Request, a.Name),
+	}
+	if b.Rows, err = a.gallery.Rows(a.Request, a.Name); err != nil {
+		return b, err
+	}
+	a.mark(b.Months)
+	if b.Count == 0 {
+		size, _ := a.fs.Size(a.R.Context(), "/") // it only chooses between two sentences
+		b.Others = size > 0
+	}
+	all, err := a.albums.Of(a.Who.Account)
+	b.First = len(all) == 1
+	return b, err
+}
+
+// mark puts a sign on the photos that have hearts or comments.
+func (a *inside) mark(months []gallery.Month) {
+	ctx, end := context.WithTimeout(a.R.Context(), patience)
+	defer end()
+	talk, name := a.gallery.Talk, a.Name
+	tallies, _ := a.tallies.Of(ctx, a.fs, func(ctx context.Context, fs *space.FS) (map[string]album.Tally, error) {
+		return talk.Tallies(ctx, fs.Account(), name)
+	})
+	for _, m := range months {
+		for i := range m.Shots {
+			s := &m.Shots[i]
+			t := tallies[s.Path]
+			if s.Favourite = t.Hearts > 0; s.Favourite {
+				s.Alt += ", " + a.Say("talk.hearts.count", "n", t.Hearts)
+			}
+			if s.Comments = t.Comments; s.Comments > 0 {
+				s.Alt += ", " + a.Say("talk.count", "n", t.Comments)
+			}
+		}
+	}
+}
+
+func (a *inside) grid() error {
+	b, err := a.gridBody()
+	if err != nil {
+		return err
+	}
+	return a.Show("album", page.Page{Title: a.Title, Tab: "files", Body: b, Wide: true, Live: true, Style: "gallery.css"})
+}
+
+func (q *request) liveGrid() error {
+	name := q.R.PathValue("space")
+	if _, err := q.enter(name); errors.Is(err, space.ErrNotFound) && q.LeadsOn("/albums") {
+		return nil
+	}
+	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
+		a, err := q.enter(name)
+		if err != nil {
+			return "", nil, err
+		}
+		changed := a.fs.Changed()
+		b, err := a.gridBody()
+		if err != nil {
+			return "", nil, err
+		}
+		html, err := q.Part("album", "live", b)
+		return html, changed, err
+	})
+}
+
+// inbox takes what is uploaded into the album.
+func (a *inside) inbox() *files.Inbox {
+	home, list := a.home(), "/files/"+a.Name
+	return &files.Inbox{
+		Folder: func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/" },
+		Draw:   gallery.Draws(a.Name),
+		Tell: func(q *page.Request, came files.Arrivals) error {
+			n, others := came.Note, 0
+			for _, info := range came.Here {
+				if !taken.Is(info.Name) {
+					others++
+				}
+			}
+			switch {
+			case n.Text == "":
+				n.Text = q.Say("photos.added.nothing")
+			case others > 0:
+				n.Lines, n.Link, n.LinkText = append(n.Lines, q.Say("album.others.files")), list, q.Say("album.as.list")
+			case came.New > 1:
+				n.Text = q.Say("photos.added", "n", came.New)
+			}
+			q.Tell(home, n)
+			return nil
+		},
+	}
+}
+
+// mineBody is the person's own photos, to be ticked.
+type mineBody struct {
+	gallery.Rows
+	Title, Home, Query string
+}
+
+func (a *inside) minePage() error {
+	if a.fs.ReadOnly() {
+		return space.ErrReadOnly
+	}
+	rows, err := a.gallery.Rows(a.Request, a.Who.Name)
+	if err != nil {
+		return err
+	}
+	body := mineBody{rows, a.Title, a.home(), a.R.URL.Query().Get("q")}
+	return a.Show("album-mine", page.Page{Title: a.Say("album.mine"), Tab: "files", Body: body, Wide: true, Style: "albums.css"})
+}
+
+func (a *inside) addMine() error {
+	c, err := a.chosen()
+	switch {
+	case err != nil:
+		return err
+	case len(c.paths) == 0:
+		a.Tell(a.home()+"/mine", page.Note{Bad: true, Text: a.Say("several.none")})
+		return nil
+	}
+	return a.putIn(c, false)
+}
