@@ -32,6 +32,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/lan"
 	"redhen/appliance/logout"
+	"redhen/appliance/marriage"
 	"redhen/appliance/reminder"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -134,6 +135,7 @@ type Appliance struct {
 	circle   *circle.Circle
 	home     *home.Home
 	reminder *reminder.Reminder
+	marriage *marriage.Registry
 	watch    *status.Watch
 	alarm    *alarm.Alarm
 	porter   *porter.Porter // nil without http
@@ -199,7 +201,7 @@ func open(cfg Config, makeWay func()) (_ *Appliance, err error) {
 			a.close()
 		}
 	}()
-	for _, step := range []func() error{a.openState, a.openStorage, a.openIdentity, a.openLinks, a.openUpdates, a.openPeople, a.openPublic, a.openLevel, a.openDoors} {
+	for _, step := range []func() error{a.openState, a.openStorage, a.openIdentity, a.openLinks, a.openUpdates, a.openPeople, a.openPublic, a.openMarriage, a.openLevel, a.openDoors} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -461,6 +463,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("log-outs", a.logouts.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
+	group.Go(func() error { return ended("marriage", a.marriage.Run(ctx)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })
 	group.Go(func() error { return ended("alarm", a.alarm.Run(ctx)) })
 	group.Go(func() error { return ended("photos", a.shared.photos.Run(ctx)) })

@@ -56,15 +56,18 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 		return cloud.Person{}, err
 	}
 	var acc directory.Account
+	var was string
 	if err := u.a.node.Directory(func(v directory.View) error {
-		acc, _ = v.Account(id)
+		if acc, _ = v.Account(id); v.WasCalled(id, account.CleanName(name)) {
+			was = account.CleanName(name)
+		}
 		return v.Err()
 	}); err != nil {
 		return cloud.Person{}, err
 	}
 	files, err := u.a.spaces().Space(ctx, id, acc.Name)
 	return cloud.Person{
-		ID: id, Login: acc.Name, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
+		ID: id, Login: acc.Name, Was: was, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
 		Albums: appAlbums{u.a, id},
 	}, err
 }

@@ -72,6 +72,7 @@ func (a *Appliance) openDoors() (err error) {
 		cfg.OnlyShows = a.Stuck
 	} else {
 		cfg.Bring = a.openBring()
+		cfg.Marriage = a.marriage
 	}
 	if a.disks != nil {
 		cfg.Found = a.disks
@@ -300,7 +301,7 @@ func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door htt
 // localDoor is for programs on this machine that may open the socket.
 func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
-		SetStrangers: a.SetStrangers, Naming: a,
+		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
 		Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
 	}

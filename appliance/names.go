@@ -30,7 +30,7 @@ func (a *Appliance) labels() (names []string) {
 	if !a.cfg.LAN {
 		return nil
 	}
-	for _, label := range localname.Of(a.circle.Roster()).Box(a.id) {
+	for _, label := range a.ownLabels() {
 		names = append(names, label+".local")
 	}
 	return names
@@ -62,7 +62,7 @@ func (a *Appliance) answersTo() []string {
 	if !a.claimed() {
 		return []string{localname.Common, localname.Fresh}
 	}
-	labels := localname.Of(a.roster()).Box(a.id)
+	labels := a.ownLabels()
 	if len(labels) == 0 {
 		labels = a.plate.Load().Labels
 	}

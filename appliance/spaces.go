@@ -76,7 +76,7 @@ func (s spaces) Names(_ context.Context, account ident.AccountID) (names []strin
 
 // Space returns an account's view of a space, space.ErrNotFound when it may not see one of that name.
 func (s spaces) Space(_ context.Context, account ident.AccountID, name string) (*space.FS, error) {
-	return s.view(byName(name), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
+	return s.view(byNameFor(account, name), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
 }
 
 // As is Space by the ID: for whoever acts in an account's name, as the guests of a link do.

@@ -164,7 +164,7 @@ func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (id
 			return "", err
 		}
 		if !matchDevice(person.Devices, secret) {
-			return "", ErrWrong
+			return a.namesakeWith(name, secret)
 		}
 		return person.ID, nil
 	}
@@ -172,9 +172,9 @@ func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (id
 	return person.ID, err
 }
 
-// check finds the account and checks its own password: each new guess is counted
+// checkOne finds the account and checks its own password: each new guess is counted
 // before it is hashed; the same guess again, right or wrong, costs nothing.
-func (a *Accounts) check(ctx context.Context, name, password string) (directory.Account, error) {
+func (a *Accounts) checkOne(ctx context.Context, name, password string) (directory.Account, error) {
 	if len(password) > maxPassword || len(name) > maxPassword {
 		return directory.Account{}, ErrWrong
 	}

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/home"
+	"redhen/appliance/marriage"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
@@ -57,7 +58,8 @@ type Config struct {
 	// SetStrangers switches the help of strangers on or off.
 	SetStrangers func(on bool) error
 	Naming       Naming
-	Tongues      *tongue.Tongues // nil: nobody chose a language
+	Marriage     *marriage.Registry // nil: no other circle is joined or taken in
+	Tongues      *tongue.Tongues    // nil: nobody chose a language
 	Logger       *slog.Logger
 }
 
@@ -95,6 +97,7 @@ func New(cfg Config) http.Handler {
 	handle("PUT /v1/drill/consent", s.consent)
 	handle("PUT /v1/strangers", s.setStrangers)
 	s.nameRoutes(handle)
+	s.marriageRoutes(handle)
 	handle("PUT /v1/names", s.rename)
 	handle("POST /v1/anew", notStuck)
 	handle("POST /v1/found", s.found)

@@ -6,6 +6,7 @@
 package cloud
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -34,6 +35,8 @@ import (
 type Person struct {
 	ID              ident.AccountID
 	Login, FullName string
+	// Was is the login name of before their circle joined another, if the app still knows them by that.
+	Was string
 	// Space is their own, Files their view of it, and Marks how much of it this box knows.
 	Space ident.ShardID
 	Files *space.FS
@@ -41,6 +44,9 @@ type Person struct {
 	// Albums stand in their top folder; nil means none.
 	Albums mounts.Albums
 }
+
+// inPaths is the name by which the app knows the person.
+func (p Person) inPaths() string { return cmp.Or(p.Was, p.Login) }
 
 // People says who asks.
 type People interface {

@@ -63,7 +63,7 @@ func (q *request) mount(root string) *dav.Mount {
 		in, _, err := q.place(p)
 		return in.Files, in.Folder(), err
 	}
-	return &dav.Mount{Roots: []string{root, filesRoot + "/" + q.who.Login, oldRoot}, Account: q.who.ID, Find: find, Wrote: q.wrote}
+	return &dav.Mount{Roots: []string{root, filesRoot + "/" + q.who.inPaths(), oldRoot}, Account: q.who.ID, Find: find, Wrote: q.wrote}
 }
 
 // describe sets the headers by which apps know a file. It answers for a folder: they ask so whether it is there.

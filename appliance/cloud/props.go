@@ -70,7 +70,7 @@ func (l listing) davProp(i mounts.Entry, name string) (string, bool) {
 	case "getcontenttype":
 		return search.TypeOf(i.Info), !i.Dir
 	case "current-user-principal":
-		return davxml.Href(davRoot + "/principals/users/" + l.who.Login + "/"), true
+		return davxml.Href(davRoot + "/principals/users/" + l.who.inPaths() + "/"), true
 	case "quota-used-bytes", "quota-available-bytes":
 		return l.quota(i, name == "quota-used-bytes")
 	}

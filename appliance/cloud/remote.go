@@ -67,7 +67,7 @@ func (q *request) organizer(lists bool) error {
 			return err
 		}
 	}
-	return q.caldav.Serve(caldav.Call{W: q.w, R: q.r, Login: q.who.Login, FullName: q.who.FullName, Files: q.who.Files, Words: q.words()})
+	return q.caldav.Serve(caldav.Call{W: q.w, R: q.r, Login: q.who.inPaths(), FullName: q.who.FullName, Files: q.who.Files, Words: q.words()})
 }
 
 // asksForPrincipal tells a calendar that has only the bare address from Windows, which looks for folders there.

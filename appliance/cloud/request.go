@@ -50,7 +50,7 @@ func (q *request) loggedIn(fn func() error) (err error) {
 func (q *request) own(dir, p string) (root, rest string, err error) {
 	below, ok := strings.CutPrefix(p, dir+"/")
 	name, rest, _ := strings.Cut(below, "/")
-	if !ok || account.CleanName(name) != q.who.Login {
+	if !ok || account.CleanName(name) != q.who.inPaths() {
 		return "", "", space.ErrNotFound
 	}
 	return dir + "/" + name, rest, nil

@@ -11,7 +11,7 @@ import (
 
 // user tells an app whose it is. The id is part of all its paths.
 func (q *request) user() (any, error) {
-	if _, name, ok := strings.Cut(q.path, "/cloud/users/"); ok && account.CleanName(name) != q.who.Login {
+	if _, name, ok := strings.Cut(q.path, "/cloud/users/"); ok && account.CleanName(name) != q.who.inPaths() {
 		return nil, space.ErrNotFound
 	}
 	const unlimited = -3
@@ -22,7 +22,7 @@ func (q *request) user() (any, error) {
 		quota["relative"] = math.Round(10_000*float64(u.Used)/float64(max(total, 1))) / 100
 	}
 	return object{
-		"id": q.who.Login, "enabled": true, "display-name": q.who.FullName, "displayname": q.who.FullName,
+		"id": q.who.inPaths(), "enabled": true, "display-name": q.who.FullName, "displayname": q.who.FullName,
 		"email": nil, "language": q.words().Lang(), "quota": quota,
 	}, nil
 }

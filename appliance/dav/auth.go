@@ -128,9 +128,8 @@ func (p *Passwords) digest(r *http.Request, d map[string]string) (id ident.Accou
 	if !ours {
 		return "", false, true
 	}
-	id, secrets := p.secrets.Digests(r.Context(), d["username"], p.realm)
 	ha2 := md5hex(r.Method + ":" + d["uri"])
-	for _, ha1 := range secrets {
+	for ha1, id := range p.digests(r.Context(), d["username"]) {
 		want := md5hex(strings.Join([]string{ha1, d["nonce"], d["nc"], d["cnonce"], "auth", ha2}, ":"))
 		if subtle.ConstantTimeCompare([]byte(want), []byte(d["response"])) == 1 {
 			if age := p.now().Sub(made); age > nonceLife || age < -time.Minute {
@@ -140,6 +139,26 @@ func (p *Passwords) digest(r *http.Request, d map[string]string) (id ident.Accou
 		}
 	}
 	return "", false, false
+}
+
+// namesakes is Secrets in which a name may also stand for people who have another one by now.
+type namesakes interface{ Namesakes(name string) []string }
+
+var _ namesakes = (*account.Accounts)(nil)
+
+// digests returns whose each secret is that a name may come with.
+func (p *Passwords) digests(ctx context.Context, name string) map[string]ident.AccountID {
+	logins, whose := []string{name}, map[string]ident.AccountID{}
+	if s, ok := p.secrets.(namesakes); ok {
+		logins = append(logins, s.Namesakes(name)...)
+	}
+	for _, login := range logins {
+		id, secrets := p.secrets.Digests(ctx, login, p.realm)
+		for _, ha1 := range secrets {
+			whose[ha1] = id
+		}
+	}
+	return whose
 }
 
 // sameTarget reports whether the signed target is that of the request; a client

@@ -2,6 +2,7 @@ package web
 
 import (
 	"redhen/appliance/status"
+	"redhen/appliance/web/marry"
 	"redhen/appliance/web/page"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -14,12 +15,16 @@ type caller struct {
 	pair.Pending
 	Keeper string        // what friends call whose box it is
 	Old    *status.Fault // instead of all that: it came, and was too old
+	Circle *marry.Suitor // instead of all that: a whole circle asks
 }
 
 // callers are the boxes that wait, and those that were too old to.
 func (q *request) callers() (list []caller, err error) {
 	for _, f := range status.Outdated(q.Words, q.cfg.Desk.Tickets()) {
 		list = append(list, caller{Old: &f})
+	}
+	for _, s := range marry.Suitors(q.Request, q.cfg.Marriage) {
+		list = append(list, caller{Circle: &s})
 	}
 	waiting := q.cfg.Desk.Pending()
 	if len(waiting) == 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/status"
+	"redhen/appliance/web/marry"
 	"redhen/appliance/web/tell"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
@@ -33,6 +34,11 @@ func (q *request) matters(r status.Report) ([]deed, []status.Fault) {
 func (q *request) deeds(r status.Report) (list []deed) {
 	if q.IsKeeper() {
 		list = append(q.atTheDoor(), q.orphans()...)
+	}
+	if q.cfg.Marriage != nil {
+		for _, c := range (&marry.Pages{Registry: q.cfg.Marriage}).Calls(q.Request) {
+			list = append(list, deed{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
+		}
 	}
 	for _, p := range r.Petitions {
 		if asks(p, q.Who.Account) {

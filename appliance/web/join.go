@@ -117,6 +117,7 @@ type takenBody struct {
 	page.ThisBox
 	Home  string
 	Fresh []string // addresses of pages
+	Marry string   // that of the page by which the whole circle joins; empty: there is none
 }
 
 // joinElsewhere offers the boxes here that belong to nobody yet. The invite stands in the
@@ -126,7 +127,11 @@ func (q *request) joinElsewhere() error {
 		q.Redirect("/box/retire")
 		return nil
 	}
-	return q.Show("taken", page.Page{Title: q.Say("taken.title"), Live: true, Body: takenBody{q.ThisBox(), q.Here() + "/login", q.freshBoxes()}})
+	body := takenBody{ThisBox: q.ThisBox(), Home: q.Here() + "/login", Fresh: q.freshBoxes()}
+	if q.cfg.Marriage != nil {
+		body.Marry = q.Here() + "/circle/join"
+	}
+	return q.Show("taken", page.Page{Title: q.Say("taken.title"), Live: true, Body: body})
 }
 
 // freshBoxes are the pages of boxes here that belong to nobody yet.

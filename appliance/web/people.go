@@ -18,12 +18,13 @@ import (
 
 // circleBody is the page of a circle: how safe everything is, its boxes and its people.
 type circleBody struct {
-	Safety *safety
-	People []person
-	Boxes  []boxLine
-	Left   []formerBox // for keepers
-	Keeper bool
-	Open   []openInvitation
+	Safety  *safety
+	People  []person
+	Boxes   []boxLine
+	Left    []formerBox // for keepers
+	Keeper  bool
+	Open    []openInvitation
+	Marries bool // the circle can join another one
 	// Naming is set where the circle can have a public name, Domain is the one it has.
 	Naming bool
 	Domain string
@@ -96,6 +97,7 @@ func (q *request) circle() (body circleBody, err error) {
 	}
 	names := page.People(accounts)
 	body = circleBody{Safety: q.safety(), Keeper: q.IsKeeper(), Count: len(accounts), Most: circle.MaxPeople}
+	body.Marries = q.cfg.Marriage != nil
 	body.Naming, body.Domain = q.cfg.Naming != nil, q.domain()
 	if body.Keeper {
 		body.Left = q.formerBoxes()

@@ -39,6 +39,7 @@ import (
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lately"
 	"redhen/appliance/web/lost"
+	"redhen/appliance/web/marry"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
 	"redhen/appliance/web/tell"
@@ -233,6 +234,8 @@ type Config struct {
 	Found FoundDisks
 	// Wifi is the radio of the box; nil: somebody else looks after it.
 	Wifi webwifi.Air
+	// Marriage makes one circle of two; nil: there are no pages for that.
+	Marriage marry.Registry
 	// Naming is the public name of the circle; nil: it cannot have one here.
 	Naming api.Naming
 	// FreeName gets a free one; nil: only somebody with a token can.
@@ -349,7 +352,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -455,6 +458,9 @@ func (s *Server) routes() {
 	}
 	if s.cfg.Alarm != nil {
 		s.mount((&tell.Pages{Alarm: s.cfg.Alarm, People: s.cfg.Circle}).Routes())
+	}
+	if s.cfg.Marriage != nil {
+		s.mount((&marry.Pages{Registry: s.cfg.Marriage}).Routes())
 	}
 	if s.cfg.Naming != nil {
 		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())

@@ -110,8 +110,10 @@ func (a *app) showPending(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	circles, _ := a.box().Marriage(ctx) // a box of an earlier release has none
 	return a.show(inv, func(w io.Writer) {
-		if len(inv.Waiting) == 0 {
+		tellSuitors(w, circles.Suitors)
+		if len(inv.Waiting)+len(circles.Suitors) == 0 {
 			fmt.Fprintln(w, "Nobody waits to be let in.")
 		}
 		for _, b := range inv.Waiting {

@@ -65,6 +65,8 @@ type stored struct {
 
 	Gift string `cbor:"12,keyasint,omitempty"`
 
+	Promised bool `cbor:"13,keyasint,omitempty"` // to Box; from level 2 on
+
 	fresh bool // made since the start
 }
 
@@ -177,7 +179,7 @@ func (b *book) find(id string, from ident.BoxID, circle ident.CircleID, now time
 		return s, &Refusal{WrongCircle}
 	case s.State == UsedUp && s.Box == from:
 		return s, nil // it was let in and comes for the welcome
-	case s.State == UsedUp:
+	case s.State == UsedUp, s.Promised && s.Box != from:
 		return s, &Refusal{Used}
 	case s.State == TakenBack:
 		return s, &Refusal{Revoked}

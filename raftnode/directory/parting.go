@@ -105,6 +105,7 @@ func (t *txn) refound(c roster.Change, body roster.RefoundBody, id ident.Replica
 }
 
 func (t *txn) dropWhatOthersKeep() {
+	t.delete(engagementKey())
 	for _, i := range t.Invites() {
 		t.dropInvite(i.Hash, true)
 	}

@@ -27,6 +27,7 @@ if (location.hash.length > 20) {
     link.search = location.search;
     link.hash = location.hash;
   }
+  for (const form of document.querySelectorAll('form[action="/login"]')) form.setAttribute("action", `/login${location.hash}`); // and outlasts a log-in
 }
 
 // Going back to the answer to a form shows the form, and does not ask to send it once more.
