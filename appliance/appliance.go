@@ -91,6 +91,7 @@ type Config struct {
 
 	// What a machine gives, for tests that give it themselves.
 	Machine  fs.FS                                  // /sys and /proc, rooted at /; nil = the machine's
+	Room     func() (int64, error)                  // the bytes that are free for chunks; nil = those on the disk of Dir
 	Underlay func(p2p.Config) p2p.Config            // puts the links on another internet; nil = the machine's
 	Socket   func(dir string) (net.Listener, error) // opens the local door; nil = api.Listen
 	Mail     alarm.Send                             // nil = mail.Send
@@ -105,6 +106,9 @@ func (c *Config) validate() error {
 	}
 	if c.Underlay == nil {
 		c.Underlay = func(links p2p.Config) p2p.Config { return links }
+	}
+	if c.Room == nil {
+		c.Room = room(c.Dir)
 	}
 	if c.Machine == nil {
 		c.Machine = os.DirFS("/")
@@ -235,7 +239,7 @@ func (a *Appliance) openStorage() (err error) {
 		return err
 	}
 	a.chunks, err = chunk.Open(chunk.Config{
-		Dir: filepath.Join(a.cfg.Dir, statedir.Chunks), Logger: a.log, Room: room(a.cfg.Dir), Reserve: status.ReserveBytes,
+		Dir: filepath.Join(a.cfg.Dir, statedir.Chunks), Logger: a.log, Room: a.cfg.Room, Reserve: status.ReserveBytes,
 	})
 	return err
 }
@@ -265,6 +269,9 @@ func (a *Appliance) salvaged() (raftlog.Entries, error) {
 	return raftlog.Salvage(raftlog.Config{Dir: filepath.Join(a.cfg.Dir, slices.Max(aside)), Logger: a.log})
 }
 
+// keepersPart: the last tenth of the disk is for the keeper's own files.
+const keepersPart = 10
+
 // room says how much is free on the disk of a directory.
 func room(dir string) func() (int64, error) {
 	return func() (int64, error) { return vfs.Room(dir) }
@@ -293,6 +300,7 @@ func (a *Appliance) openLinks() (err error) {
 	a.node, err = raftnode.Open(raftnode.Config{
 		Box: a.id, Dir: a.cfg.Dir, Log: a.raftLog, Chunks: a.chunks, Net: a.peers,
 		Logger: a.log, PromoteAfter: a.cfg.PromoteAfter, Known: a.knownBoxes(), Salvaged: a.salvaged, Remains: a.remains,
+		KeepersPart: keepersPart,
 	})
 	if err != nil {
 		return err
@@ -340,7 +348,7 @@ func (a *Appliance) openPeople() (err error) {
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{
-		Box: a.id, Node: a.node, Free: a.node.Free, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
+		Box: a.id, Node: a.node, Free: a.node.Free, Rooms: a.node, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
 		Outside: a.host.Outside, Outlook: a.host.Outlook, Reach: a.host.ReachOf,
 		Disk:         func() (status.Disk, error) { return status.DiskOf(a.cfg.Dir) },

@@ -11,7 +11,6 @@ import (
 
 	"redhen/appliance/album"
 	"redhen/appliance/space"
-	"redhen/appliance/status"
 	"redhen/appliance/trash"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -21,6 +20,7 @@ import (
 	"redhen/raftnode/exchange"
 	"redhen/raftnode/journal"
 	"redhen/raftnode/manifest"
+	"redhen/raftnode/ration"
 )
 
 // spaces finds the spaces of people for the doors: an account sees its own, and the albums that
@@ -29,10 +29,9 @@ type spaces struct {
 	node   *raftnode.Node
 	box    ident.BoxID
 	chunks *chunk.Store
-	room   func() (int64, error) // what is free on the disk here
 }
 
-func (a *Appliance) spaces() spaces { return spaces{a.node, a.id, a.chunks, room(a.cfg.Dir)} }
+func (a *Appliance) spaces() spaces { return spaces{a.node, a.id, a.chunks} }
 
 // Albums returns the albums and shared folders of the circle.
 func (a *Appliance) Albums() album.Albums { return a.spaces().albums() }
@@ -126,23 +125,14 @@ func (s spaces) whole(sp directory.Space, who ident.AccountID) space.Config {
 	return space.Config{Store: st, Fits: st.fits, Account: who, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)}
 }
 
-// usage returns what counts the room of a space. Every byte is written here first, so there
-// is no more for it than this disk takes.
+// usage returns what counts the room of a space.
 func (s spaces) usage(files *raftnode.Space) func(context.Context) (space.Usage, error) {
 	return func(ctx context.Context) (space.Usage, error) {
 		stats, err := files.Stats(ctx)
 		if err != nil {
 			return space.Usage{}, known(err)
 		}
-		free, err := s.room()
-		if err != nil {
-			return space.Usage{}, fmt.Errorf("room of the disk: %w", err)
-		}
-		available := max(0, free-status.ReserveBytes)
-		if free < status.FullBytes { // some programs do not try what seems not to fit
-			available = max(available, files.FreeElsewhere(ctx))
-		}
-		return space.Usage{Used: stats.Bytes, Available: available, Known: true}, nil
+		return space.Usage{Used: stats.Bytes, Available: files.Free(ctx), Known: true}, nil
 	}
 }
 
@@ -207,6 +197,8 @@ func whyFull(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrTooLittle):
 		return fmt.Errorf("%w: %w", space.ErrFullStill, err)
+	case errors.Is(err, ration.ErrGiven), errors.Is(err, ration.ErrKeepersPart):
+		return fmt.Errorf("%w: %w", space.ErrFullForOthers, err)
 	case errors.Is(err, raftnode.ErrOldBox):
 		return fmt.Errorf("%w: %w", space.ErrFullOldBox, err)
 	case errors.Is(err, raftnode.ErrRoomLater):
@@ -297,6 +289,11 @@ func (s store) Size(ctx context.Context, path string) (int64, error) {
 func known(err error) error {
 	if err == nil {
 		return nil
+	}
+	if past, is := errors.AsType[*raftnode.PastRoomError](err); is && past.Own {
+		return &space.OwnRoomError{Takes: past.Takes, May: past.May, Keepers: past.Keepers}
+	} else if is {
+		return fmt.Errorf("%w: %w", space.ErrPastRoom, err)
 	}
 	for theirs, ours := range map[error]error{
 		chunk.ErrFull:            space.ErrFull,

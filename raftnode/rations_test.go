@@ -213,6 +213,8 @@ func TestAPersonPastTheirRoom(t *testing.T) {
 		past("beside one that fits", err)
 		_, _, err = s.Write(w.ctx, "", catalog.Op{Kind: catalog.Put, Name: "guest", Content: &c}, 2)
 		w.must(err)
+		_, _, err = s.Write(w.ctx, w.c.Box("b").Account, catalog.Op{Kind: catalog.Put, Name: "member", Content: &c}, 2)
+		past("without an upload", err)
 		if kept, err := w.writes("at home", noise(9, unit), unit); kept != 1 || err != nil {
 			w.Errorf("at their own box: kept in %d houses, %v", kept, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/manifest"
 )
 
 // Allowance is the room of a person in the circle, in bytes, for all spaces that they own.
@@ -150,6 +151,30 @@ func (s *Space) allows(author ident.AccountID, size int64) error {
 		return s.pastRoom(a, author == owner)
 	}
 	return nil
+}
+
+// allowsNamed is allows for a content that somebody else than the owner brings by its name alone, from another space.
+// What the owner brings so, they have already.
+func (s *Space) allowsNamed(author ident.AccountID, c *manifest.Content) error {
+	if c == nil || len(c.Chunks) == 0 || s.uploads.waits(*c) {
+		return nil
+	}
+	if owner, a := s.allowance(); a.Bounded && author != owner && c.Size > a.May-a.Takes {
+		return s.pastRoom(a, false)
+	}
+	return nil
+}
+
+// waits reports whether a content was uploaded, and waits for its name.
+func (u *uploads) waits(c manifest.Content) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for one := range u.held {
+		if one.content != nil && one.content.Equal(c) {
+			return true
+		}
+	}
+	return false
 }
 
 // claim has size bytes of the owner's allowance be the upload's, beside those of their other uploads here.

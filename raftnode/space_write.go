@@ -38,6 +38,9 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if insist > 1 && (s.apart() || s.membership().KeptIn(s.peers.HouseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}
+	if err := s.allowsNamed(author, op.Content); err != nil {
+		return out, 0, err
+	}
 	passed := insist < 2 && s.uploads.passed(op.Content)
 	p, err := s.accept(author, op, insist > 1 || passed)
 	if err != nil {

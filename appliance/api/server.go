@@ -99,6 +99,8 @@ func New(cfg Config) http.Handler {
 	s.nameRoutes(handle)
 	s.marriageRoutes(handle)
 	handle("PUT /v1/names", s.rename)
+	handle("GET /v1/room", s.room)
+	handle("PUT /v1/room", s.giveRoom)
 	handle("POST /v1/anew", notStuck)
 	handle("POST /v1/found", s.found)
 	mux.HandleFunc("POST /v1/join", s.join)

@@ -85,10 +85,11 @@ type Box struct {
 	Name, House          string
 	Keeper               string // login of its keeper, once it is in a circle
 	Spot                 *p2ptest.Spot
-	Log                  *Log   // what it logged since its first start
-	Dir                  string // its state directory
-	Boot                 string // the folder that is its card; "" = none
-	*appliance.Appliance        // nil while it is off
+	Log                  *Log                  // what it logged since its first start
+	Dir                  string                // its state directory
+	Boot                 string                // the folder that is its card; "" = none
+	Room                 func() (int64, error) // see appliance.Config; it counts from the next start
+	*appliance.Appliance                       // nil while it is off
 
 	w     *World
 	stop  func()
@@ -120,6 +121,7 @@ func (b *Box) Start() {
 	b.Spot.Cut(false)
 	a, err := appliance.Open(appliance.Config{
 		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
+		Room:    b.Room,
 		Machine: fstest.MapFS{}, // no temperature of the day changes a test
 		Socket:  func(string) (net.Listener, error) { return newSilence(), nil },
 		Logger:  slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),

@@ -26,7 +26,7 @@ func (c *Circle) Wish(ctx context.Context, by ident.AccountID, change func(*dire
 	if !c.keepsThis(by) {
 		return ErrNotKeeper
 	}
-	return c.settle(ctx, change)
+	return c.settle(ctx, c.confirming(change))
 }
 
 // settle changes the settings of this box, one change at a time.

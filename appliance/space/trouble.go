@@ -102,6 +102,9 @@ func ExplainIn(w *words.Words, err error) Trouble {
 	if e, ok := errors.AsType[*SameNameError](err); ok {
 		return said(w, http.StatusConflict, "same-name", "name", e.Name, "taken", e.Taken)
 	}
+	if t, ok := explainOwnRoom(w, err); ok {
+		return t
+	}
 	for _, e := range troubles() {
 		if errors.Is(err, e.err) {
 			return said(w, e.status, e.code)
@@ -139,6 +142,8 @@ func troubles() []trouble {
 		{ErrPrecondition, http.StatusPreconditionFailed, "changed"},
 		{ErrLocked, http.StatusLocked, "locked"},
 		{ErrNoLock, http.StatusConflict, "no-lock"},
+		{ErrPastRoom, http.StatusInsufficientStorage, "past-room"},
+		{ErrFullForOthers, http.StatusInsufficientStorage, "full-for-others"},
 		{ErrFullStill, http.StatusInsufficientStorage, "full-still"},
 		{ErrFullForNow, http.StatusInsufficientStorage, "full-for-now"},
 		{ErrFullOldBox, http.StatusInsufficientStorage, "full-old-box"},

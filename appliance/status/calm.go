@@ -73,6 +73,9 @@ type Kept struct {
 	// Nowhere: no house has them any more. Last is the only one that will keep them. Crowded: no second one has room.
 	Nowhere, Crowded bool
 	Last             string
+	// NoRoom are the houses that have no room for a copy, Helpers their keepers.
+	NoRoom  []string
+	Helpers string
 	// Waking: this box has just started, there are others, and it heard none.
 	Waking bool
 	// New counts the changes that are in one house only, since NewSince.
@@ -154,7 +157,7 @@ func (k Kept) Calm(w *words.Words, all string) Calm {
 	if k.Full && (c.Egg == WholeEgg || c.Egg == DashedEgg && c.Note == "") {
 		c.Note, c.Do = w.Say("calm.full"), DoMakeRoom
 	}
-	return c
+	return k.noRoom(w, c)
 }
 
 // row is the first that fits.

@@ -14,6 +14,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/placement"
 )
 
 // Sentence is something said elsewhere, in any language.
@@ -45,6 +46,9 @@ type Facts struct {
 	Disk    Disk
 	// Free is for how many more bytes boxes have room; they are asked while something is not everywhere.
 	Free map[ident.BoxID]int64
+	// Allowances is the room of people, Lacks where copies find none.
+	Allowances map[ident.AccountID]raftnode.Allowance
+	Lacks      []placement.Lack
 	// Broken are the paths of the files whose bytes the only box of a circle has lost.
 	Broken map[ident.ShardID][]string
 	// Hardware is the machine that this box runs on.

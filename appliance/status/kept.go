@@ -14,10 +14,11 @@ import (
 func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 	f := t.f
 	k := Kept{Now: f.Now, Wanted: sp.Wanted, Last: sp.Last, Nowhere: sp.Lost, Crowded: sp.Crowded(), Lone: len(f.Circle.Houses) == 1, Full: f.Disk.Total > 0 && f.Disk.Free < FullBytes}
+	k.NoRoom, k.Helpers = sp.Full, t.keepersAt(sp.Full...)
 	members := t.members(sp.ID)
 	for _, h := range f.Circle.Houses {
 		if one, ok := t.keeping(sp.ID, h, members, houses, past); ok {
-			one.Gone = slices.Contains(sp.Full, h.Name)
+			one.Gone = slices.Contains(sp.Full, h.Name) || slices.ContainsFunc(sp.Late, func(l Late) bool { return l.Full && l.House == h.Name })
 			k.Houses = append(k.Houses, one)
 		}
 	}

@@ -54,6 +54,8 @@ type Report struct {
 	// Drill is the last fire drill; nil when there was none.
 	Drill *Drill `json:"drill,omitempty"`
 
+	// Room is what each person takes, and may.
+	Room Room `json:"room,omitzero"`
 	// Machine is what this box runs on.
 	Machine Machine `json:"machine"`
 	// Strangers says how far people outside the circle help its boxes to find each other.
@@ -104,6 +106,9 @@ type Box struct {
 	// Used is the room its copies take, Given what its keeper allows (0: no limit), in bytes.
 	Used  int64 `json:"used"`
 	Given int64 `json:"given,omitempty"`
+	// Others is what counts against Given. Unconfirmed: that was exceeded before it was a bound, and is none yet.
+	Others      int64 `json:"others,omitempty"`
+	Unconfirmed bool  `json:"unconfirmed,omitempty"`
 	// Known is false while the box does not answer: Used and Check are then not known.
 	Known bool   `json:"known"`
 	Check *Check `json:"check,omitempty"`
@@ -179,7 +184,7 @@ func build(f Facts) *scene {
 	r := Report{Circle: f.Circle.Name, Key: string(f.Circle.Key), Time: f.Now, Spaces: t.spaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machine()}
 	r.Houses, r.hosts = t.houses(r.Spaces), t.hosts
 	t.explainWays(r.Houses)
-	r.Strangers = strangersWords(f)
+	r.Strangers, r.Room = strangersWords(f), t.room()
 	for _, b := range f.Circle.Boxes {
 		if b.ID == f.Self {
 			r.Box, r.House = b.Name, t.houseName(b.House)

@@ -53,6 +53,8 @@ type Config struct {
 	Disk func() (Disk, error)
 	// Free tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
 	Free func(context.Context) map[ident.BoxID]int64
+	// Rooms tells the room of people, and where copies find none; nil: not known.
+	Rooms Rooms
 	// Broken names the files whose bytes are lost; nil: not known. (*raftnode.Node).Broken fits.
 	Broken func() map[ident.ShardID][]string
 	// Hardware tells of the machine; nil: not known. See ReadHardware.
@@ -169,10 +171,10 @@ func (w *Watch) Neighbours(ctx context.Context) ([]BoxFacts, error) {
 	return w.last.Neighbours(), nil
 }
 
-// changes sums up who is in the circle, and whom this box refuses: a report from before a change is none any more.
+// changes sums up who is in the circle, and what the keeper of this box decided: a report from before a change is none any more.
 func (w *Watch) changes() (sum string) {
 	_ = w.cfg.Node.Directory(func(v directory.View) error { // without a circle, facts says so
-		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box).Refuses)
+		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box))
 		return nil
 	})
 	return sum
@@ -192,6 +194,9 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	if w.cfg.Free != nil && slices.ContainsFunc(f.Boxes, wantsRoom) {
 		f.Free = w.cfg.Free(ctx)
+	}
+	if w.cfg.Rooms != nil {
+		f.Allowances, f.Lacks = w.cfg.Rooms.Allowances(), w.cfg.Rooms.Lacks()
 	}
 	if w.cfg.Broken != nil {
 		f.Broken = w.cfg.Broken()

@@ -109,6 +109,7 @@ func (t *tally) houses(spaces []Space) []House {
 			}
 			answer, known := t.answers[b.ID]
 			box := Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, Given: b.Given, Known: known, Used: answer.Bytes,
+				Others: answer.Room.Others, Unconfirmed: answer.Room.Unconfirmed,
 				Reached: t.reached[b.ID], LastSeen: t.lastSeen(b.ID)}
 			if known {
 				check := CheckOf(t.f.Words, answer.Care.Scrub, t.f.Now)

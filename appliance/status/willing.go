@@ -16,6 +16,7 @@ type hosts struct {
 	refusing  []string // by their keepers' word
 	leaving   []string
 	full      []string // of the willing: they lack something, and have no room for it
+	cramped   []string // of the willing: they get no copy, since they have no room for it
 	placed    []string // where the circle wants its copies, if need be against a keeper's word
 	elsewhere bool     // no box in reach has a copy
 }
@@ -45,8 +46,11 @@ func (t *tally) hostsOf(sf SpaceFacts) (h hosts) {
 	h.refusing = without(t.housesWith(func(b BoxFacts) bool { return !b.Leaving }), h.willing)
 	h.leaving = without(t.housesWith(func(b BoxFacts) bool { return b.Leaving }), slices.Concat(h.willing, h.refusing))
 	h.placed = t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.Placed, b.ID) })
-	h.full = without(t.housesWith(func(b BoxFacts) bool { return b.wants(sf) && t.stalled(b.ID, sf.ID) }),
+	h.full = without(t.housesWith(func(b BoxFacts) bool {
+		return b.wants(sf) && slices.Contains(sf.Placed, b.ID) && t.stalled(b.ID, sf.ID)
+	}),
 		t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.Placed, b.ID) && !t.stalled(b.ID, sf.ID) }))
+	h.cramped = t.cramped(sf.ID)
 	h.elsewhere = len(sf.Placed) > 0 && !slices.ContainsFunc(t.f.Circle.Boxes, func(b BoxFacts) bool { return t.mayHave(b.ID, sf.ID) })
 	return h
 }
@@ -72,10 +76,10 @@ func (t *tally) mayHave(box ident.BoxID, id ident.ShardID) bool {
 
 // stalled reports whether the copy at a box lacks what another may have, for want of room.
 func (t *tally) stalled(box ident.BoxID, id ident.ShardID) bool {
-	if free, told := t.f.Free[box]; !told || free >= chunk.Size {
+	sh := t.shard(box, id)
+	if free, told := t.f.Free[box]; sh.Bound == 0 && (!told || free >= chunk.Size) {
 		return false
 	}
-	sh := t.shard(box, id)
 	return sh.Replica != 0 && len(t.members(id)) > 1 && (sh.Owes || t.unsent(id) > sh.Journaled)
 }
 
@@ -83,8 +87,8 @@ func (t *tally) stalled(box ident.BoxID, id ident.ShardID) bool {
 func (t *tally) countHosts(s *Space, sf SpaceFacts) {
 	h := t.hostsOf(sf)
 	t.hosts[sf.ID] = h
-	s.Unwilling, s.Full = slices.Concat(h.refusing, h.leaving), h.full
-	s.Possible = max(1, min(sf.Copies, len(h.willing))-len(h.full))
+	s.Unwilling, s.Full = slices.Concat(h.refusing, h.leaving), slices.Concat(h.full, h.cramped)
+	s.Possible = max(1, min(sf.Copies, len(h.willing)-len(h.cramped))-len(h.full))
 	s.Lost = h.elsewhere && sf.Bereaved && (len(h.placed) == 0 || len(t.answers) == len(t.boxes))
 	if sf.ID == ident.CircleShard || s.Lost || sf.Copies < 2 {
 		return
@@ -149,15 +153,17 @@ func (s *scene) whyNot(h hosts) (text string) {
 }
 
 // keepersAt names who keeps the boxes of houses.
-func (s *scene) keepersAt(houses ...string) string {
+func (s *scene) keepersAt(houses ...string) string { return s.tally.keepersAt(houses...) }
+
+func (t *tally) keepersAt(houses ...string) string {
 	var names []string
-	for _, b := range s.Circle.Boxes {
-		name := orElse(b.Keeper, s.Words.Say("keeper-of", "box", b.Name))
-		if slices.Contains(houses, s.tally.houseName(b.House)) && !slices.Contains(names, name) {
+	for _, b := range t.f.Circle.Boxes {
+		name := orElse(b.Keeper, t.f.Words.Say("keeper-of", "box", b.Name))
+		if slices.Contains(houses, t.houseName(b.House)) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
-	return s.Words.List(names)
+	return t.f.Words.List(names)
 }
 
 func findNoCopy(s *scene) []finding {
@@ -196,11 +202,14 @@ func findRefused(s *scene) []finding {
 // findNoRoom tells of copies that full houses cannot complete; last: of those that leave one house at most.
 func findNoRoom(last bool) func(*scene) []finding {
 	return func(s *scene) []finding {
-		return s.alike(func(sp Space, h hosts) (string, []string) {
-			if len(h.full) == 0 || last != sp.Crowded() {
+		return s.alike(func(sp Space, _ hosts) (variant string, pairs []string) {
+			if len(sp.Full) == 0 || last != sp.Crowded() {
 				return "", nil
 			}
-			return "", []string{"houses", s.Words.List(h.full), "keepers", s.keepersAt(h.full...)}
+			if s.tally.byWord(sp.ID, sp.Full) {
+				variant = "given"
+			}
+			return variant, []string{"houses", s.Words.List(sp.Full), "keepers", s.keepersAt(sp.Full...)}
 		})
 	}
 }

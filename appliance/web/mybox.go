@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -8,20 +9,20 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
 )
 
-// gigabyte is what people count room in.
-const gigabyte = 1_000_000_000
-
 // boxBody is the page of a keeper's own box.
 type boxBody struct {
 	page.ThisBox
 	Used, Given string // Given is in gigabytes, empty for no limit
 	Known       bool
+	Use         string // how what is given is used
+	Confirm     bool   // the figure waits for the keeper's yes
 	Upload      string // in megabits a second, empty for no limit
 	From, To    string // when the limit holds, "08:00"; both empty: always
 	Wifi        bool   // it has a radio
@@ -56,7 +57,7 @@ func (q *request) showBox(f *page.Form) error {
 		body.OwnName = body.Box
 	}
 	if wishes.Given > 0 {
-		body.Given = strconv.FormatFloat(float64(wishes.Given)/gigabyte, 'f', -1, 64)
+		body.Given = circle.Gigabytes(wishes.Given)
 	}
 	if wishes.UploadKBps > 0 {
 		body.Upload = strconv.FormatFloat(math.Round(100*float64(wishes.UploadKBps)/megabit)/100, 'f', -1, 64)
@@ -75,13 +76,9 @@ func (q *request) showBox(f *page.Form) error {
 			body.People = append(body.People, hosted{a.Name, names[a.ID], refused, q.warning(r, a.Name)})
 		}
 	}
-	for _, h := range r.Houses {
-		for _, b := range h.Boxes {
-			if b.ID == q.cfg.Box && b.Known {
-				body.Used, body.Known = q.Words.Bytes(b.Used), true
-			}
-		}
-	}
+	b := r.BoxOf(q.cfg.Box)
+	body.Used, body.Known = q.Words.Bytes(b.Used), b.Known
+	body.Use, body.Confirm = r.GivenWords(q.Words, b.ID), b.Unconfirmed && r.Room.Waiting(q.Words) == ""
 	return q.Show("mybox", page.Page{Title: q.Say("box.title"), Tab: "me", Form: f, Body: body})
 }
 
@@ -94,7 +91,7 @@ func (q *request) wishes() error {
 	if err != nil {
 		return err
 	}
-	given, ok := parseRoom(f.Get("given"))
+	given, ok := circle.ParseRoom(cmp.Or(f.Get("given"), "0"))
 	if !ok {
 		f.Wrong("given", "need.given")
 		return q.showBox(f)
@@ -115,6 +112,7 @@ func (q *request) wishes() error {
 	}
 	err = q.cfg.Circle.Wish(q.R.Context(), q.Who.Account, func(s *directory.BoxSettings) {
 		s.Given, s.Refuses = given, refuses
+		s.GivenHolds = s.GivenHolds || f.Get("confirm") != ""
 		s.UploadKBps, s.LimitFrom, s.LimitTo = upload, from, to
 	})
 	if err != nil {
@@ -163,18 +161,6 @@ func (q *request) refused(ticked []string) (list []ident.AccountID, err error) {
 		}
 	}
 	return list, err
-}
-
-// parseRoom reads gigabytes; nothing, or 0, is no limit.
-func parseRoom(s string) (bytes int64, ok bool) {
-	if s == "" {
-		return 0, true
-	}
-	n, err := strconv.ParseFloat(strings.Replace(s, ",", ".", 1), 64)
-	if err != nil || math.IsNaN(n) || n < 0 || n > 1e9 {
-		return 0, false
-	}
-	return int64(n * gigabyte), true
 }
 
 // megabit is how many units of 1,000 bytes are in one.

@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
 	"redhen/provision/ident"
@@ -34,6 +35,7 @@ type circleBody struct {
 
 type person struct {
 	Name, Login, Keeps, InvitedBy string
+	Room                          string // what they take, and may
 	You                           bool
 }
 
@@ -114,9 +116,13 @@ func (q *request) circle() (body circleBody, err error) {
 			body.Boxes, keeps[b.Keeper] = append(body.Boxes, line), append(keeps[b.Keeper], b.Name)
 		}
 	}
+	var room status.Room
+	if body.Safety != nil {
+		room = body.Safety.Room
+	}
 	for _, a := range accounts {
 		body.People = append(body.People, person{Name: names[a.ID], Login: a.Name, Keeps: strings.Join(keeps[a.ID], ", "),
-			InvitedBy: names[a.InvitedBy], You: a.ID == q.Who.Account})
+			InvitedBy: names[a.InvitedBy], You: a.ID == q.Who.Account, Room: room.Words(q.Words, a.ID)})
 	}
 	alphabet.Sort(body.People, func(p person) string { return p.Name })
 	body.Open, err = q.openInvitations()

@@ -42,6 +42,7 @@ import (
 	"redhen/appliance/web/marry"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
+	"redhen/appliance/web/room"
 	"redhen/appliance/web/tell"
 	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
@@ -352,7 +353,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -465,6 +466,7 @@ func (s *Server) routes() {
 	if s.cfg.Naming != nil {
 		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
 	}
+	s.mount((&room.Pages{Circle: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	c := &care.Pages{
 		Drills: s.cfg.Care.Drills, Scrubber: s.cfg.Care.Scrubber, Leaving: s.cfg.Circle, Updates: s.cfg.Care.Updates, Disks: s.cfg.Care.Disks,
 		Strangers: s.cfg.Care.Strangers, Near: s.cfg.Status, Wishes: s.cfg.Circle, Status: s.cfg.Status, Consents: s.consents,
