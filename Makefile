@@ -64,7 +64,7 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-UNRACED := appliance/appliancetest provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
+UNRACED := appliance/appliancetest appliance/link provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
 BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
@@ -181,6 +181,7 @@ smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is tak
 
 night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
+	$(GO) test -count=1 ./appliance/link/ -long
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most
 	@kept=$$(mktemp -d); trap 'rm -rf '"$$kept" EXIT; \

@@ -31,6 +31,7 @@ import (
 	"redhen/appliance/firstboot"
 	"redhen/appliance/home"
 	"redhen/appliance/lan"
+	"redhen/appliance/link"
 	"redhen/appliance/logout"
 	"redhen/appliance/marriage"
 	"redhen/appliance/reminder"
@@ -90,11 +91,12 @@ type Config struct {
 	LookForUpdates time.Duration // between two looks at what friends have; 0 = ten minutes
 
 	// What a machine gives, for tests that give it themselves.
-	Machine  fs.FS                                  // /sys and /proc, rooted at /; nil = the machine's
-	Room     func() (int64, error)                  // the bytes that are free for chunks; nil = those on the disk of Dir
-	Underlay func(p2p.Config) p2p.Config            // puts the links on another internet; nil = the machine's
-	Socket   func(dir string) (net.Listener, error) // opens the local door; nil = api.Listen
-	Mail     alarm.Send                             // nil = mail.Send
+	Machine  fs.FS                                               // /sys and /proc, rooted at /; nil = the machine's
+	Room     func() (int64, error)                               // the bytes that are free for chunks; nil = those on the disk of Dir
+	Underlay func(p2p.Config) p2p.Config                         // puts the links on another internet; nil = the machine's
+	Socket   func(dir string) (net.Listener, error)              // opens the local door; nil = api.Listen
+	Door     func(network, address string) (net.Listener, error) // opens that of the pages; nil = net.Listen
+	Mail     alarm.Send                                          // nil = mail.Send
 }
 
 func (c *Config) validate() error {
@@ -115,6 +117,9 @@ func (c *Config) validate() error {
 	}
 	if c.TryAgain == 0 {
 		c.TryAgain = 5 * time.Second
+	}
+	if c.Door == nil {
+		c.Door = net.Listen
 	}
 	if c.Socket == nil {
 		c.Socket = api.Listen
@@ -143,6 +148,7 @@ type Appliance struct {
 	watch    *status.Watch
 	alarm    *alarm.Alarm
 	porter   *porter.Porter // nil without http
+	links    *link.Links    // likewise
 	drills   *drill.Drills
 	start    *firstboot.Start // what the card asks for
 	air      *air             // nil when somebody else looks after the radio

@@ -72,6 +72,8 @@ func (a *Appliance) openDoors() (err error) {
 		cfg.OnlyShows = a.Stuck
 	} else {
 		cfg.Bring = a.openBring()
+		cfg.Outside = a.newOutside()
+		a.links = cfg.Outside.Links
 		cfg.Marriage = a.marriage
 	}
 	if a.disks != nil {
@@ -148,6 +150,9 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
 		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
 		group.Go(func() error { return a.pages.Run(ctx) })
+	}
+	if a.links != nil {
+		group.Go(func() error { return a.links.Run(ctx) })
 	}
 	if a.porter != nil {
 		group.Go(func() error { return a.porter.Run(ctx) })

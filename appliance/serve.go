@@ -220,7 +220,7 @@ func (a *Appliance) listen() (err error) {
 	if a.cfg.HTTP == "" {
 		return nil
 	}
-	if a.http, err = net.Listen("tcp", a.cfg.HTTP); err != nil {
+	if a.http, err = a.cfg.Door("tcp", a.cfg.HTTP); err != nil {
 		return callersError{fmt.Errorf("open the pages: %w", err)}
 	}
 	return nil

@@ -40,6 +40,7 @@ import (
 type Config struct {
 	Net          p2ptest.Config // how the simulated internet behaves
 	PromoteAfter time.Duration  // see raftnode.Config; 0: 5 seconds
+	Pages        bool           // the boxes have theirs, for a Browser
 	Mail         alarm.Send     // takes the letters of all boxes; needed where a circle has a mail server
 	AlarmHour    time.Duration  // see alarm.Config
 }
@@ -93,6 +94,7 @@ type Box struct {
 
 	w     *World
 	stop  func()
+	door  *door           // of the pages
 	doors context.Context // ends before the box does
 	under sync.WaitGroup  // what is under way at the doors
 }
@@ -119,7 +121,9 @@ func (b *Box) ID() ident.BoxID { return b.About().ID }
 func (b *Box) Start() {
 	b.w.T.Helper()
 	b.Spot.Cut(false)
+	b.door = newDoor()
 	a, err := appliance.Open(appliance.Config{
+		HTTP: map[bool]string{true: "localhost:80"}[b.w.cfg.Pages], Door: func(_, _ string) (net.Listener, error) { return b.door, nil },
 		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
 		Room:    b.Room,
 		Machine: fstest.MapFS{}, // no temperature of the day changes a test

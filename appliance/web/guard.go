@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/web/connect"
 	"redhen/appliance/web/page"
+	"redhen/appliance/web/visit"
 )
 
 // policy allows what the pages themselves bring, and nothing else.
@@ -32,7 +33,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		q.Refuse(http.StatusMisdirectedRequest, "refuse.host")
 	case connect.FromApp(r): // which is no browser, and shows no cookie
 		s.connect.ServeApp(q)
-	case r.Method != http.MethodGet && r.Method != http.MethodHead && !sameOrigin(r):
+	case r.Method != http.MethodGet && r.Method != http.MethodHead && !sameOrigin(r) && !visit.OwnForm(r):
 		q.Refuse(http.StatusForbidden, "refuse.origin")
 	case page.HostOf(r.Host) == page.CommonName && !page.AtCommonName(r.URL.Path) && s.cfg.Circle.Claimed() && s.site.OwnURL(r) != "":
 		http.Redirect(w, r, s.site.OwnURL(r)+r.URL.RequestURI(), http.StatusSeeOther)

@@ -38,12 +38,14 @@ import (
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/lately"
+	"redhen/appliance/web/links"
 	"redhen/appliance/web/lost"
 	"redhen/appliance/web/marry"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
 	"redhen/appliance/web/room"
 	"redhen/appliance/web/tell"
+	"redhen/appliance/web/visit"
 	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
 	"redhen/images/datadisk"
@@ -254,6 +256,8 @@ type Config struct {
 	Uploads  *upload.Uploads
 	// Bring is for bringing photos in; without a Porter there are no pages for that.
 	Bring bring.Config
+	// Outside is for links.
+	Outside Outside
 	// Near are the other boxes of the circle on the network of this house.
 	Near func() []ident.BoxID
 	// Fresh are the addresses of boxes on the network of this house that belong to nobody
@@ -353,7 +357,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -454,6 +458,7 @@ func (s *Server) routes() {
 	s.member("POST /box/names", deciding((*request).rename))
 	s.mount((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
+	s.mountLinks()
 	if s.cfg.Bring.Porter != nil {
 		s.mount((&bring.Pages{Config: s.cfg.Bring, Spaces: s.cfg.Spaces, People: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	}

@@ -104,6 +104,7 @@ func Kinds() []Kind {
 		{Name: "visitors", Pattern: Visitors, What: "whether this box serves visitors, or only passes them on", Note: Lasting},
 		{Name: "imports", Pattern: Imports, What: "the imports of photos that this box is doing, and how the last ones ended", Note: ForAWhile},
 		{Name: "told", Pattern: Told, What: "the faults of which this box has told its keeper by itself", Note: ForAWhile},
+		{Name: "ended links", Pattern: EndedLinks, What: "the links that were ended at this box, until the circle has heard of it", Note: ForAWhile},
 		{Name: "wish", Pattern: Wish, What: "a free name that this box has asked for", Note: ForAWhile},
 
 		{Name: "seed", Pattern: Seed, What: "the settings of the card", Life: OfComputer, Note: Lasting},

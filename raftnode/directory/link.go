@@ -30,6 +30,8 @@ type Link struct {
 	// Created and Version are set by Apply.
 	Created int64  `cbor:"10,keyasint,omitempty"`
 	Version uint64 `cbor:"11,keyasint,omitempty"`
+	// Salt is drawn by chance, and no visitor learns it. With a sealed secret of the circle it gives the key again.
+	Salt [16]byte `cbor:"12,keyasint,omitzero"`
 }
 
 // PutLink makes a link (If zero) or changes the one whose Version is If. Space, Node and

@@ -64,6 +64,7 @@ func leftovers() map[string]leftover {
 		"visitors":      {text: "off\n"},
 		"imports":       {text: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
 		"told":          {text: `{"keeper":"of another circle"}`},
+		"ended links":   {text: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},
 		"wish":          {text: `{"domain":"hens.invalid","since":"1999-01-01T00:00:00Z"}`},
 		"seed":          {text: "timezone = \"Europe/Berlin\"\n"},
 		"anew":          {text: "an earlier box: everything of the old circle is removed\n"},

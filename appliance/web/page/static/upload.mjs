@@ -9,6 +9,7 @@ const panel = template.content.firstElementChild; // it is on the page while the
 const [line, bar, stop, show] = ["p", "progress", "button.stop", "button.show"].map((name) => panel.querySelector(name));
 const words = panel.dataset;
 const form = document.querySelector("form.upload");
+const uploads = document.body.dataset.uploads ?? "/uploads"; // guests have their own
 const patience = 8000;
 const items = []; // of this page: { key, batch, order, who, begin, done, dir, name, size, modified, [file], [saved], [state, id, why] }
 
@@ -97,7 +98,7 @@ const sendOne = async (item) => {
   const begin = await folder(item);
   if (item.empty) return undefined;
   if (item.id) { // of an earlier page, which did not hear the end
-    const was = await insist(() => ask("GET", `/uploads/${item.id}`)).catch(() => null);
+    const was = await insist(() => ask("GET", `${uploads}/${item.id}`)).catch(() => null);
     if (was?.done) return item.id;
   }
   return insist(async (well) => {
@@ -105,7 +106,7 @@ const sendOne = async (item) => {
     item.id = id;
     for (;;) {
       const bytes = await read(item, at);
-      const answer = await ask("PUT", `/uploads/${id}?at=${at}`, bytes, (n) => { item.sent = Math.min(item.size, at + n); tell(); });
+      const answer = await ask("PUT", `${uploads}/${id}?at=${at}`, bytes, (n) => { item.sent = Math.min(item.size, at + n); tell(); });
       if (answer.done && draw && item.file) await import("./draw.mjs").then(({ offer }) => offer(item.file, !/\.avif$/i.test(item.name), draw), () => {});
       if (answer.done) return id;
       at = answer.at;
@@ -163,7 +164,7 @@ let reporting = false;
 const report = async () => {
   if (reporting) return;
   reporting = true;
-  await insist(() => ask("GET", `/uploads/${items.at(-1).id ?? "none"}`)).catch(() => {}); // while the box is away, this page is better than none
+  await insist(() => ask("GET", `${uploads}/${items.at(-1).id ?? "none"}`)).catch(() => {}); // while the box is away, this page is better than none
   items.forEach((item) => { item.noted = true; });
   const answer = document.createElement("form");
   answer.method = "post";
@@ -198,7 +199,7 @@ stop.addEventListener("click", async () => {
   stop.disabled = true;
   const left = open();
   left.forEach((item) => { item.state = "stopped"; });
-  await Promise.allSettled(left.filter((item) => item.id).map((item) => ask("POST", `/uploads/${item.id}/stop`)));
+  await Promise.allSettled(left.filter((item) => item.id).map((item) => ask("POST", `${uploads}/${item.id}/stop`)));
   report();
 });
 

@@ -1,0 +1,120 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path"
+	"strings"
+	"sync"
+
+	"redhen/appliance/kind"
+	"redhen/appliance/photos/taken"
+	"redhen/appliance/space"
+	"redhen/appliance/veil"
+	"redhen/raftnode/catalog"
+)
+
+// ErrPlace says that a photo or film is of a kind of which the place cannot be taken out.
+var ErrPlace = errors.New("link: it may tell a place")
+
+// Out is a file as it goes out.
+type Out struct {
+	*io.SectionReader
+	io.Closer
+	Info space.Info
+	Kind kind.Kind
+	// Tag names these bytes, with the quotes of HTTP.
+	Tag string
+}
+
+// Out opens a file, by a path that Path or List gave. The caller closes it.
+func (v *Visit) Out(ctx context.Context, path string) (*Out, error) {
+	file, err := v.files.Open(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	out, err := v.out(ctx, file)
+	if err != nil {
+		file.Close()
+	}
+	return out, err
+}
+
+func (v *Visit) out(ctx context.Context, file *space.File) (*Out, error) {
+	info := file.Info()
+	head, err := io.ReadAll(io.NewSectionReader(file, 0, min(info.Size, kind.HeadSize)))
+	if err != nil {
+		return nil, err
+	}
+	tag := mac(v.seal.secret, "version", info.ETag()) // a version names the box that took it
+	out := &Out{io.NewSectionReader(file, 0, info.Size), file, info, kind.Of(info.Name, head), `"` + key(tag).text() + `"`}
+	if v.Places {
+		return out, nil
+	}
+	cover, err := v.links.veils.of(ctx, file)
+	switch {
+	case err == nil:
+		out.SectionReader, out.Tag = cover.Over(file), `"v`+out.Tag[1:]
+	case !errors.Is(err, veil.ErrUnknown):
+		return nil, err
+	case mayTell(info.Name, head):
+		return nil, ErrPlace
+	}
+	return out, nil
+}
+
+// mayTell reports whether a file is a photo, a film or the notes on one, by its name or by its bytes.
+func mayTell(name string, head []byte) bool {
+	named, _ := kind.OfName(name)
+	return taken.Is(name) || seen(named) || seen(kind.Of("", head)) || strings.EqualFold(path.Ext(name), ".xmp")
+}
+
+func seen(k kind.Kind) bool { return k.Class == kind.Picture || k.Class == kind.Film }
+
+// maxVeils bounds those that are kept, in bytes. A film is asked for in many ranges.
+const maxVeils = 16 << 20
+
+// veils are those of the last files, by their versions.
+type veils struct {
+	reading chan struct{} // full while a file is read
+
+	mu     sync.Mutex // guards what follows
+	kept   map[version]*veil.Veil
+	weight int
+}
+
+// version names bytes. One write may make many files: a folder that is copied.
+type version struct {
+	node  catalog.NodeID
+	write catalog.WriteID
+}
+
+func newVeils() *veils { return &veils{reading: make(chan struct{}, 2)} }
+
+func (c *veils) of(ctx context.Context, file *space.File) (*veil.Veil, error) {
+	name := version{file.Info().Node, file.Info().Version}
+	c.mu.Lock()
+	v := c.kept[name]
+	c.mu.Unlock()
+	if v != nil {
+		return v, nil
+	}
+	select {
+	case c.reading <- struct{}{}:
+		defer func() { <-c.reading }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	v, err := veil.Of(file, file.Info().Size)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.weight += v.Weight(); c.kept == nil || c.weight > maxVeils {
+		c.kept, c.weight = map[version]*veil.Veil{}, v.Weight()
+	}
+	c.kept[name] = v
+	return v, nil
+}

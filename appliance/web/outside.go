@@ -1,0 +1,56 @@
+package web
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"redhen/appliance/link"
+	"redhen/appliance/web/links"
+	"redhen/appliance/web/page"
+	"redhen/appliance/web/visit"
+	"redhen/provision/p2p/localname"
+)
+
+// Outside is what links stand on; without Links there are none.
+type Outside struct {
+	Links *link.Links
+	// Sends is how many bytes a second the keeper gives of the line; zero is all of it.
+	Sends func() int64
+}
+
+// mountLinks serves the pages on which people make links, and those that links open. Visitors have no session, whoever is logged in.
+func (s *Server) mountLinks() {
+	o := s.cfg.Outside
+	if o.Links == nil || s.cfg.Albums == nil {
+		return
+	}
+	s.mount((&links.Pages{
+		Links: o.Links, Albums: *s.cfg.Albums, OldBoxes: s.files.OldBoxes,
+		Doors: func(q *page.Request) links.Doors { return (&request{s, q}).linkDoors() },
+	}).Routes())
+	for pattern, fn := range visit.New(o.Links, s.cfg.Photos, o.Sends).Routes() {
+		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.site.Request(w, r).Run(fn) })
+	}
+}
+
+// linkDoors are of the circle, where they can be, and not of this house: it may be the one that burns.
+func (q *request) linkDoors() links.Doors {
+	d := links.Doors{Here: q.near()}
+	if name := q.worldName(); name != "" {
+		d.World = "https://" + name
+	}
+	label, local := strings.CutSuffix(q.OwnName(), ".local")
+	if !local || !slices.Contains(localname.Of(q.cfg.Circle.Roster()).Box(q.cfg.Box), label) {
+		return d // nobody answers to names here
+	}
+	d.Houses = "http://" + page.CommonName
+	if _, port, err := net.SplitHostPort(q.R.Host); err == nil && q.R.TLS == nil {
+		d.Houses += ":" + port
+	}
+	if at := q.AddressURL(q.R); q.R.TLS == nil && at != "" && !strings.HasPrefix(at, "http://127.") {
+		d.Here = at // for phones that know no such names
+	}
+	return d
+}
