@@ -20,11 +20,11 @@ import (
 // has of its old life, and is as after its first start. The key goes, too: the old circle
 // knows it as that of a box which left.
 
-// BeginAnew has a box that left its circle, or is alone in it, forget everything: Run ends
+// BeginAnew has a box that is out of its circle, or alone in it, forget everything: Run ends
 // with raftnode.ErrAnew, and the next start finds a fresh box. It returns
 // circle.ErrInCircle, and changes nothing, while there are others in the circle.
 func (a *Appliance) BeginAnew() error {
-	if !a.circle.Left() && !a.circle.Alone() {
+	if !a.circle.Left() && !a.circle.Out() && !a.circle.Alone() {
 		return circle.ErrInCircle
 	}
 	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), anewNote(a.id)); err != nil {

@@ -34,6 +34,7 @@ import (
 	"redhen/appliance/link"
 	"redhen/appliance/logout"
 	"redhen/appliance/marriage"
+	"redhen/appliance/parting"
 	"redhen/appliance/reminder"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -145,6 +146,7 @@ type Appliance struct {
 	home     *home.Home
 	reminder *reminder.Reminder
 	marriage *marriage.Registry
+	partings *parting.Partings
 	watch    *status.Watch
 	alarm    *alarm.Alarm
 	porter   *porter.Porter // nil without http
@@ -362,6 +364,7 @@ func (a *Appliance) openPeople() (err error) {
 		Wifi:         a.wifiNow,
 		Now:          a.now,
 		Home:         a.atHome,
+		Out:          a.out,
 		Tickets:      a.circle.Desk().Tickets,
 		Public:       a.publicName,
 		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
@@ -372,6 +375,7 @@ func (a *Appliance) openPeople() (err error) {
 	if err != nil {
 		return err
 	}
+	a.partings = a.newPartings()
 	a.drills = drill.New(drill.Config{
 		Box: a.id, Dir: a.cfg.Dir, Net: a.host, Node: a.node, Accounts: a.accounts,
 		Space: a.spaces().Space, Status: a.watch, Now: a.node.Date, Logger: a.log,
@@ -476,6 +480,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
 	group.Go(func() error { return ended("log-outs", a.logouts.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
+	group.Go(func() error { return ended("partings", a.partings.Run(ctx)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
 	group.Go(func() error { return ended("marriage", a.marriage.Run(ctx)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })

@@ -67,6 +67,7 @@ func (a *Appliance) openDoors() (err error) {
 		Spaces: a.spaces(), Trash: a.trash(), Albums: new(a.Albums()), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image, Alarm: a.alarm,
+		Partings: a.partings,
 	}
 	if a.keyless {
 		cfg.OnlyShows = a.Stuck
@@ -306,7 +307,7 @@ func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door htt
 // localDoor is for programs on this machine that may open the socket.
 func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
-		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a,
+		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a, Partings: a.partings,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
 		Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
 	}
@@ -343,6 +344,6 @@ func (a *Appliance) About() api.Box {
 	if !b.Gift && !b.Left && b.Start.Doing != firstboot.AskReset {
 		b.ClaimCode = ""
 	}
-	b.Claimed, b.Circle, b.Name, b.House = r.Active(b.ID), r.Name(), me.Name, h.Name
+	b.Claimed, b.Circle, b.Name, b.House = r.Active(b.ID) || me.Status.ShutOut(), r.Name(), me.Name, h.Name
 	return b
 }

@@ -54,7 +54,7 @@ func (a *Appliance) openPublic() (err error) {
 		return err
 	}
 	p.domain, err = domain.New(domain.Config{
-		Self: a.key.BoxID(), Vault: p.vault, Roster: a.circle.Roster, Leads: a.leadsCircle, Links: a.host.Links,
+		Self: a.key.BoxID(), Vault: p.vault, Roster: a.circle.Newest, Leads: a.leadsCircle, Links: a.host.Links,
 		AddrsOf: a.host.AddrsOf, Open: a.host.Open, Knock: ingress.Knock, Relays: a.host.HeldRelays, Logger: a.log,
 		WishFile: filepath.Join(a.cfg.Dir, statedir.Wish),
 	})

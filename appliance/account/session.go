@@ -184,8 +184,8 @@ func (c claims) inTime(now time.Time) bool {
 
 // trusted says whether the box's word still counts. A burnt box's does for a
 // while, for what it signed before. A retired box left with its keeper, who could
-// sign anything under an old date, and a stolen one is in wrong hands: never. One that
-// has parted believes itself, so that nobody is locked out at home.
+// sign anything under an old date, and a stolen one is in wrong hands: never. One that has parted, or
+// was called stolen, believes itself, so that nobody is locked out at home: who has its key has its disk.
 func (a *Accounts) trusted(box roster.Box, c claims, now time.Time) bool {
 	if box.ID == "" { // a box that has lost its key signs with one that it alone knows
 		return c.Box == a.cfg.Key.BoxID()
@@ -193,7 +193,7 @@ func (a *Accounts) trusted(box roster.Box, c claims, now time.Time) bool {
 	switch box.Status {
 	case roster.StatusActive:
 		return true
-	case roster.StatusParted:
+	case roster.StatusParted, roster.StatusStolen:
 		return box.ID == a.cfg.Key.BoxID()
 	case roster.StatusGone:
 		return c.Issued < box.Until && now.Before(time.UnixMilli(box.Until).Add(goneGrace))

@@ -122,7 +122,7 @@ func TestSessionsOfABoxThatLeft(t *testing.T) {
 			if _, err := w.at(1).Verify(w.session(3, "hen1")); !errors.Is(err, ErrSession) {
 				t.Errorf("from after: got %v, want ErrSession", err)
 			}
-			if _, err := w.at(3).Verify(w.session(3, "hen1")); (err == nil) != (tt.kind == roster.Part) {
+			if _, err := w.at(3).Verify(w.session(3, "hen1")); (err == nil) != (tt.kind == roster.Part || tt.kind == roster.Stolen) {
 				t.Errorf("at the box itself: %v", err)
 			}
 			w.pass(goneGrace)

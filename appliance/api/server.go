@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/home"
 	"redhen/appliance/marriage"
+	"redhen/appliance/parting"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
@@ -43,16 +44,17 @@ type Spaces interface {
 
 // Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks, Image and Tongues.
 type Config struct {
-	Box     func() Box
-	Circle  *circle.Circle
-	Home    Home
-	Status  Status
-	Spaces  Spaces
-	Care    Care
-	Drills  Drills
-	Bakery  Bakery    // nil: the box does not run from a card
-	Updates Updates   // nil: the same
-	Disks   DataDisks // nil: the same
+	Box      func() Box
+	Circle   *circle.Circle
+	Home     Home
+	Partings *parting.Partings
+	Status   Status
+	Spaces   Spaces
+	Care     Care
+	Drills   Drills
+	Bakery   Bakery    // nil: the box does not run from a card
+	Updates  Updates   // nil: the same
+	Disks    DataDisks // nil: the same
 	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
 	Image func(*words.Words) string
 	// SetStrangers switches the help of strangers on or off.
@@ -98,6 +100,7 @@ func New(cfg Config) http.Handler {
 	handle("PUT /v1/strangers", s.setStrangers)
 	s.nameRoutes(handle)
 	s.marriageRoutes(handle)
+	s.partRoutes(handle)
 	handle("PUT /v1/names", s.rename)
 	handle("GET /v1/room", s.room)
 	handle("PUT /v1/room", s.giveRoom)

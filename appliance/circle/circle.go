@@ -191,6 +191,9 @@ func (c *Circle) command(ctx context.Context, cmd directory.Command) (directory.
 // together waits until enough houses are in reach; an election ends by itself. Who gets
 // ErrNeedsHouse asks for nothing, so that nothing comes to pass later.
 func (c *Circle) together(ctx context.Context) error {
+	if c.Out() {
+		return ErrOut
+	}
 	for end := time.Now().Add(decideFor); c.cfg.Node.Apart(); {
 		if time.Now().After(end) {
 			return ErrNeedsHouse

@@ -87,6 +87,7 @@ func table() []row {
 		{ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
 		{raftnode.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
 		{pair.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
+		{ErrOut, "out", "This box is out of its circle, and decides nothing there.", "Go on as a circle of your own with redhen refound, or save the files with redhen export."},
 		{ErrInCircle, "in-circle", "This box is in a circle already.", "Use redhen status to see it."},
 		{ErrNoAccount, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},
 		{account.ErrUnknown, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},

@@ -106,7 +106,7 @@ func (c *Circle) Ahead(r *roster.State) {
 // newest is the roster that is known here, which the directory may not have yet; nil in no circle.
 func (c *Circle) newest() *roster.State {
 	r := c.Roster()
-	if ahead := c.ahead.Load(); r != nil && ahead != nil && (ahead.Len() > r.Len() || roster.Compare(ahead, r) == roster.Forked) {
+	if ahead := c.ahead.Load(); r != nil && ahead != nil && !r.CameFrom(ahead.Circle()) && (ahead.Len() > r.Len() || roster.Compare(ahead, r) == roster.Forked) {
 		return ahead
 	}
 	return r
@@ -122,7 +122,7 @@ func (c *Circle) tellHost() error {
 		return err
 	}
 	var members []p2p.Member
-	for _, b := range r.Members() {
+	for _, b := range append(r.Members(), Companions(r, c.cfg.Key.BoxID())...) { // with these it may go on
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {

@@ -40,6 +40,9 @@ func (e *OtherBoxError) words() Words {
 // when so many are lost that it can decide nothing any more. The keeper is that of
 // this box; houses are named in full, as a person types them to confirm.
 func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password string) error {
+	if c.Out() {
+		return ErrOut
+	}
 	acc, err := c.Account(keeper)
 	if err != nil {
 		return err

@@ -75,8 +75,11 @@ func (d *Domain) round(ctx context.Context) {
 }
 
 // mine reports whether this box looks after the name: the leader, or while there is
-// none the first of the boxes that reach each other.
+// none the first of the boxes that reach each other. One that is out leaves it to those who stay.
 func (d *Domain) mine(ctx context.Context) bool {
+	if !d.cfg.Roster().Active(d.cfg.Self) {
+		return false
+	}
 	leads, some := d.cfg.Leads(ctx)
 	if some {
 		return leads

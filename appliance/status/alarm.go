@@ -65,7 +65,7 @@ func (s Sight) Tell(in *words.Words) (Report, []Alarm) {
 // shared leaves out what only this box can know.
 func (f Facts) shared() Facts {
 	f.Disk, f.Hardware, f.Wifi, f.CardProblems, f.MendedNotes = Disk{}, Hardware{}, Wifi{}, nil, nil
-	f.Outcast, f.Parted, f.Returns, f.Tickets = nil, nil, nil, nil
+	f.Out, f.Outcast, f.Parted, f.Returns, f.Tickets = nil, nil, nil, nil, nil
 	return f
 }
 

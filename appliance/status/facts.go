@@ -60,6 +60,8 @@ type Facts struct {
 	Wifi        Wifi
 	// Public is the name by which the circle is opened from everywhere, nil when it has none.
 	Public *PublicName
+	// Out says that this box has parted, or was called stolen; nil: it is in the circle.
+	Out *Out
 	// Outcast says that this box was given up by the others, nil when it was not.
 	Outcast *Outcast
 	// Parted says that another side of the circle went on alone, as this one did; nil: none.

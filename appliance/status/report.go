@@ -203,7 +203,9 @@ func build(f Facts) *scene {
 			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), orElse(sf.Maker, sf.Name)), f.Broken[sp.ID]})
 		}
 	}
-	r.Calm = r.everything(f.Words, true)
+	if r.Calm = r.everything(f.Words, true); f.Out != nil {
+		r.Calm = Calm{Egg: RedEgg, Text: f.Words.Say("out.calm")}
+	}
 	r.Safe, r.Sentence = r.Calm.Egg.Verdict(), strings.TrimSpace(r.Calm.Text+" "+r.Calm.Note)
 	return s
 }

@@ -69,6 +69,8 @@ type Config struct {
 	// Home tells whether this box was given up, which boxes that were ask to come home, and
 	// whether another side went on alone, too; nil: none of it.
 	Home func() (*Outcast, []Return, *Parted)
+	// Out tells whether this box has parted, or was called stolen; nil: it is in the circle.
+	Out func() *Out
 	// Tickets are the invites for boxes that were made here; nil: none.
 	Tickets func() []pair.Issued
 	// Near are the boxes that are reached on this box's own network; nil: none are.
@@ -233,6 +235,9 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	}
 	if w.cfg.Home != nil {
 		f.Outcast, f.Returns, f.Parted = w.cfg.Home()
+	}
+	if w.cfg.Out != nil {
+		f.Out = w.cfg.Out()
 	}
 	if w.cfg.Tickets != nil {
 		f.Tickets = w.cfg.Tickets()

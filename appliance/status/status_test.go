@@ -231,7 +231,9 @@ func faultScenes() map[Code]Facts {
 	gone.Circle.Petitions = []Petition{{Box: "box 2", House: "Mill Lane", By: []string{"Ada"}, Asked: []Person{{"c", "Cleo"}, {"d", "Dora"}}, Replacement: "box 3", Needs: 1, Since: noon.Add(-50 * time.Hour)}}
 	stolen := whole(3)
 	stolen.Circle.Stolen = []Theft{{Box: "box 4", House: "Quay", Since: noon.Add(-50 * time.Hour)}}
-	f[CodeStolen] = stolen
+	out := away(whole(2), 2)
+	out.Out = &Out{Since: noon.Add(-time.Hour)}
+	f[CodeStolen], f[CodeOut] = stolen, out
 	outside.Outside = false
 	for code, facts := range machineScenes() {
 		f[code] = facts

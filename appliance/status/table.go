@@ -82,7 +82,7 @@ const (
 
 // table holds every fault that redhen knows. Of the same weight, the first counts most.
 func table() []row {
-	return slices.Concat(dangers(), machineDangers(), cares(), publicCares(), machineCares(), notes(), machineNotes())
+	return withOut(slices.Concat(dangers(), machineDangers(), cares(), publicCares(), machineCares(), notes(), machineNotes()))
 }
 
 func dangers() []row {

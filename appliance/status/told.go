@@ -43,7 +43,7 @@ func (r Report) tells(f Fault, keeper bool) bool {
 			return false
 		}
 		return keeper || f.Code == CodeAlone || f.Code == CodeBytesMissing
-	case CodeGivenUp, CodeParted, CodePicked, CodeDiskFull, CodeDiskReadOnly, CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeStolen:
+	case CodeOut, CodeGivenUp, CodeParted, CodePicked, CodeDiskFull, CodeDiskReadOnly, CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeStolen:
 		return true
 	}
 	return keeper

@@ -32,8 +32,11 @@ func (q *request) matters(r status.Report) ([]deed, []status.Fault) {
 
 // deeds lists what whoever looks has to do.
 func (q *request) deeds(r status.Report) (list []deed) {
+	if list = q.partingDeeds(); q.isOut() {
+		return list
+	}
 	if q.IsKeeper() {
-		list = slices.Concat(q.atTheDoor(), q.orphans(), q.unconfirmed(r))
+		list = slices.Concat(list, q.atTheDoor(), q.orphans(), q.unconfirmed(r))
 	}
 	if q.cfg.Marriage != nil {
 		for _, c := range (&marry.Pages{Registry: q.cfg.Marriage}).Calls(q.Request) {

@@ -68,6 +68,9 @@ func (q *request) news() news {
 		return news{Calm: status.Calm{Egg: status.DashedEgg, Text: q.Say("home.unknown")}}
 	}
 	calm := r.Mine(q.Words, q.Who.Name, q.IsKeeper())
+	if q.isOut() {
+		calm = status.Calm{Egg: status.DashedEgg, Text: r.Calm.Text}
+	}
 	deeds, told := q.matters(r)
 	grave := r.Grave(slices.DeleteFunc(told, calm.LeadsTo))
 	if len(grave) > 0 { // one note for all: the circle's page has each with its help

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
+	webparting "redhen/appliance/web/parting"
 	"redhen/provision/alphabet"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -26,6 +27,7 @@ type circleBody struct {
 	Keeper  bool
 	Open    []openInvitation
 	Marries bool // the circle can join another one
+	Sides   bool // the circle became two, and the person can choose
 	// Naming is set where the circle can have a public name, Domain is the one it has.
 	Naming bool
 	Domain string
@@ -74,6 +76,10 @@ func (q *request) formerBoxes() (list []formerBox) {
 }
 
 func (q *request) circlePage() error {
+	if q.isOut() {
+		q.Redirect(webparting.OutPath)
+		return nil
+	}
 	body, err := q.circle()
 	if err != nil {
 		return err
@@ -100,6 +106,7 @@ func (q *request) circle() (body circleBody, err error) {
 	names := page.People(accounts)
 	body = circleBody{Safety: q.safety(), Keeper: q.IsKeeper(), Count: len(accounts), Most: circle.MaxPeople}
 	body.Marries = q.cfg.Marriage != nil
+	body.Sides = q.hasSides()
 	body.Naming, body.Domain = q.cfg.Naming != nil, q.domain()
 	if body.Keeper {
 		body.Left = q.formerBoxes()

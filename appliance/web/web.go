@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/organizer"
+	"redhen/appliance/parting"
 	"redhen/appliance/photos"
 	"redhen/appliance/preview"
 	"redhen/appliance/space"
@@ -43,6 +44,7 @@ import (
 	"redhen/appliance/web/marry"
 	"redhen/appliance/web/naming"
 	"redhen/appliance/web/page"
+	webparting "redhen/appliance/web/parting"
 	"redhen/appliance/web/room"
 	"redhen/appliance/web/tell"
 	"redhen/appliance/web/visit"
@@ -221,6 +223,8 @@ type Config struct {
 	Returns  lost.Returns
 	Care     Care
 
+	// Partings is how the circle becomes two; nil: there are no pages for that.
+	Partings *parting.Partings
 	// Proof guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
 	Proof Claim
 	// OnlyShows says why the box does nothing but show its files; nil: it does all.
@@ -317,6 +321,7 @@ type Server struct {
 	gallery *gallery.Pages
 	albums  *albums.Pages // may be nil
 	connect *connect.Pages
+	parting *webparting.Pages // nil without Partings
 	shorts  *shorts
 	guesses *guesses
 
@@ -357,7 +362,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -478,6 +483,10 @@ func (s *Server) routes() {
 		Anew: s.cfg.Care.Anew, Claim: s.cfg.Claim, Sessions: s.cfg.Sessions,
 	}
 	s.mount(c.Routes())
+	if s.cfg.Partings != nil {
+		s.parting = &webparting.Pages{Partings: s.cfg.Partings, Passwords: s.cfg.Sessions, Anew: c.Erase}
+		s.mount(s.parting.Routes())
+	}
 	for pattern, fn := range c.Open() {
 		s.open(pattern, func(q *request) error { return fn(q.Request) })
 	}

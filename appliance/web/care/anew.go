@@ -26,7 +26,7 @@ func (p *Pages) beginAnew(q *page.Request) error {
 	if err := p.Claim.Check(q.From(), f.Get("code")); err != nil {
 		return q.Blamed(f, err, func(f *page.Form) error { return p.showLeft(q, f) }, "code")
 	}
-	return p.anew(q)
+	return p.Erase(q)
 }
 
 // eraseAll is beginAnew at a box with files that nobody else has.
@@ -49,10 +49,11 @@ func (p *Pages) eraseAll(q *page.Request, f *page.Form) error {
 	if _, _, err := p.Sessions.Login(q.R.Context(), q.Who.Name, f.Get("password")); err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
-	return p.anew(q)
+	return p.Erase(q)
 }
 
-func (p *Pages) anew(q *page.Request) error {
+// Erase has the box begin anew, for somebody who has shown that they may.
+func (p *Pages) Erase(q *page.Request) error {
 	if err := p.Anew.BeginAnew(); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
 	"redhen/provision/letters"
+	"redhen/provision/roster"
 )
 
 // goneBody asks whether a box is gone for good.
@@ -18,6 +19,8 @@ type goneBody struct {
 	Others []string // boxes that may take its place
 	Thief  string   // what is so if it was stolen
 	Former bool     // it has left: all that can be said is that it was stolen
+	// MayPart: it can still go its own way, which blames nobody.
+	MayPart bool
 	// Said is what other keepers said already; empty: nobody did.
 	Said string
 }
@@ -36,6 +39,7 @@ func (p *Pages) lost(q *page.Request) (body goneBody, r status.Report, ok bool, 
 		return body, r, false, err
 	}
 	body.Needs, body.Which = found.Needs, string(found.Box.ID)
+	body.MayPart = found.Box.Status == roster.StatusActive || found.Box.Status == roster.StatusGone
 	if body.Brief, ok = r.Brief(q.Words, found.Box.ID); !ok {
 		body.Brief, body.Former = status.Former(q.Words, found.Box.Name, found.House), true
 	}

@@ -1,0 +1,24 @@
+package appliance
+
+import (
+	"time"
+
+	"redhen/appliance/parting"
+	"redhen/appliance/status"
+	"redhen/provision/roster"
+)
+
+func (a *Appliance) newPartings() *parting.Partings {
+	return parting.New(parting.Config{
+		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Status: a.watch, Reads: a.reads, Date: a.node.Date, Logger: a.log,
+	})
+}
+
+// out tells the status whether this box has parted, or was called stolen.
+func (a *Appliance) out() *status.Out {
+	self, _ := a.circle.Newest().Box(a.id)
+	if !self.Status.ShutOut() {
+		return nil
+	}
+	return &status.Out{Since: time.UnixMilli(self.Until), Stolen: self.Status == roster.StatusStolen}
+}

@@ -1,0 +1,183 @@
+package parting
+
+import (
+	"errors"
+	"slices"
+
+	"redhen/appliance/parting"
+	"redhen/appliance/web/page"
+	"redhen/appliance/words"
+	"redhen/provision/alphabet"
+	"redhen/provision/ident"
+)
+
+// tick is a box that a form asks about.
+type tick struct {
+	ID    ident.BoxID
+	Place string
+	Here  bool
+	On    bool
+}
+
+// partBody says what a parting means, and takes a keeper's word.
+type partBody struct {
+	parting.Outlook
+	Goes, Stays    string
+	Hindrance      string
+	Said, Signs    string
+	Asked, HasSaid bool
+	Copies         copies
+}
+
+// copies is whose files one side alone would have.
+type copies struct {
+	Going   parting.Places
+	Lines   []string
+	Lacking []lacking
+	Coming  bool
+}
+
+type lacking struct {
+	ID   ident.AccountID
+	What string
+}
+
+func (p *Pages) partPage(q *page.Request) error {
+	if err := q.R.ParseForm(); err != nil {
+		return page.ErrTooLarge
+	}
+	if len(q.R.Form["box"]) == 0 {
+		return p.showWhich(q, q.NewForm())
+	}
+	return p.showPart(q, q.NewForm())
+}
+
+// showWhich asks which boxes go.
+func (p *Pages) showWhich(q *page.Request, f *page.Form) error {
+	switch {
+	case p.Partings.Out() != nil:
+		q.Redirect(OutPath)
+		return nil
+	case !q.IsKeeper():
+		return q.KeepersOnly()
+	}
+	r := q.Circle.Roster()
+	var boxes []tick
+	for _, b := range r.Members() {
+		h, _ := r.House(b.House)
+		boxes = append(boxes, tick{b.ID, q.Words.Place(b.Name, h.Name), b.Keeper == q.Who.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
+	}
+	alphabet.Sort(boxes, func(t tick) string { return t.Place })
+	return q.Show("part-which", page.Page{Title: q.Say("part.title"), Tab: "circle", Form: f, Body: boxes})
+}
+
+func (p *Pages) outlook(q *page.Request) (parting.Outlook, error) {
+	return p.Partings.Outlook(q.R.Context(), q.R.Form["box"], q.Who.Account)
+}
+
+func (p *Pages) showPart(q *page.Request, f *page.Form) error {
+	o, err := p.outlook(q)
+	if err != nil {
+		return blamed(q, f, err, func(f *page.Form) error { return p.showWhich(q, f) })
+	}
+	body := partBody{
+		Outlook: o, Goes: o.Going.In(q.Words), Stays: o.Staying.In(q.Words), Signs: o.Signs(q.Words),
+		Asked: o.Asks(q.Who.Account), HasSaid: o.HasWordOf(q.Who.Account), Copies: copiesOf(q, o),
+	}
+	if no, ok := errors.AsType[*parting.Refusal](o.Hindrance(q.Words)); ok {
+		body.Hindrance = no.In(q.Words)
+	}
+	if o.Waits() {
+		body.Said = q.Say("part.signed", "names", parting.Names(q.Words, o.Signed))
+	}
+	return q.Show("part", page.Page{Title: q.Say("part.title"), Tab: "circle", Form: f, Body: body, Live: body.Copies.Coming})
+}
+
+func copiesOf(q *page.Request, o parting.Outlook) copies {
+	c := copies{Going: o.Going, Lines: o.Copies(q.Words)}
+	for _, h := range slices.Concat(o.OnlyGoing, o.OnlyStaying) {
+		if c.Coming = c.Coming || h.Coming; !h.Coming {
+			c.Lacking = append(c.Lacking, lacking{h.ID, words.Capital(h.In(q.Words))})
+		}
+	}
+	return c
+}
+
+func (p *Pages) liveCopies(q *page.Request) error {
+	if err := q.R.ParseForm(); err != nil {
+		return page.ErrTooLarge
+	}
+	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
+		o, err := p.outlook(q)
+		if err != nil {
+			return "", nil, err
+		}
+		html, err := q.Part("part", "copies", copiesOf(q, o))
+		return html, nil, err
+	})
+}
+
+// withOutlook reads a form about a parting, and has do answer it. What goes wrong there stands in the form.
+func (p *Pages) withOutlook(q *page.Request, do func(*page.Form, parting.Outlook) error) error {
+	f, err := q.Form()
+	if err != nil {
+		return err
+	}
+	o, err := p.outlook(q)
+	if err == nil {
+		err = do(f, o)
+	}
+	if err != nil {
+		return blamed(q, f, err, func(f *page.Form) error { return p.showPart(q, f) }, "password")
+	}
+	return nil
+}
+
+func (p *Pages) sign(q *page.Request) error {
+	return p.withOutlook(q, func(f *page.Form, o parting.Outlook) error {
+		if o.Lopsided() && f.Get("anyway") == "" {
+			f.Error = q.Say("part.anyway.need")
+		}
+		if !f.Needs("password") || f.Failed() {
+			return p.showPart(q, f)
+		}
+		word, err := p.Partings.Sign(q.R.Context(), q.R.Form["box"], q.Who.Name, f.Get("password"))
+		switch {
+		case err != nil:
+			return err
+		case word.More > 0:
+			q.Tell("/circle", page.Note{Text: q.Say("gone.more", "n", word.More)})
+		case !word.Parted:
+			q.Tell("/circle", page.Note{Text: q.Say("part.signed.all", "houses", o.Staying.In(q.Words))})
+		case o.Going.Has(q.Box):
+			q.Redirect(OutPath)
+		default:
+			q.Tell("/circle", page.Note{Text: q.Say("part.done", "houses", o.Going.In(q.Words)), Lines: []string{q.Say("part.done.next")}})
+		}
+		return nil
+	})
+}
+
+func (p *Pages) copyFirst(q *page.Request) error {
+	return p.withOutlook(q, func(_ *page.Form, o parting.Outlook) error {
+		people := []ident.AccountID{}
+		for _, id := range q.R.Form["person"] {
+			people = append(people, ident.AccountID(id))
+		}
+		err := p.Partings.CopyFirst(q.R.Context(), q.R.Form["box"], q.Who.Account, people)
+		if err == nil {
+			q.Redirect(partPath(o))
+		}
+		return err
+	})
+}
+
+func (p *Pages) withdraw(q *page.Request) error {
+	return p.withOutlook(q, func(*page.Form, parting.Outlook) error {
+		err := p.Partings.Withdraw(q.R.Context(), q.R.Form["box"], q.Who.Account)
+		if err == nil {
+			q.Tell("/circle", page.Note{Text: q.Say("part.withdrawn")})
+		}
+		return err
+	})
+}
