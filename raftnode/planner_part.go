@@ -30,6 +30,9 @@ func withoutVotes(v directory.View, boxes []placement.Box, spaces []placement.Sp
 }
 
 func goes(part roster.Change, box ident.BoxID) bool {
+	if theft, err := part.GoneBody(); err == nil {
+		return theft.Box == box
+	}
 	body, _ := part.PartBody() // the directory has gathered it
 	return slices.ContainsFunc(body.Boxes, func(l roster.Lost) bool { return l.Box == box })
 }

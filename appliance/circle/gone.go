@@ -54,7 +54,27 @@ func (c *Circle) gone(ctx context.Context, kind roster.Kind, box, replacement, k
 		return 0, err
 	}
 	out, err := c.command(ctx, directory.Command{Petition: &directory.SignPetition{Change: change}})
+	if err == nil && out.Code == directory.Waiting && out.Needs == 0 {
+		err = c.awaitOut(ctx, body.Box)
+	}
 	return out.Needs, err
+}
+
+// awaitOut waits until a box has given its vote away, and is out; see directory.View.Parts.
+func (c *Circle) awaitOut(ctx context.Context, box ident.BoxID) error {
+	ctx, end := context.WithTimeout(ctx, 2*decideFor)
+	defer end()
+	for {
+		news := c.cfg.Node.News()
+		if !c.Roster().Active(box) {
+			return nil
+		}
+		select {
+		case <-news:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // goneBody is the body of the change; that of a petition which waits for the same

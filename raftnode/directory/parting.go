@@ -27,11 +27,11 @@ type Parting struct {
 // Partings returns all, the first one first.
 func (v View) Partings() []Parting { return all[Parting](v, tablePartings) }
 
-// Parts returns the partings that have all their signatures. They wait as petitions until the boxes that go have
+// Parts returns the changes that shut boxes out and have all their signatures. They wait as petitions until those boxes have
 // given their votes away, which the leader sees to; then it proposes them as a RosterChange.
 func (v View) Parts() (list []roster.Change) {
 	for _, p := range v.Petitions() {
-		if p.Change.Kind != roster.Part {
+		if k := p.Change.Kind; k != roster.Part && k != roster.Stolen {
 			continue
 		}
 		if _, needs, err := v.Roster().Gather(p.Change); err == nil && needs == 0 {
@@ -39,6 +39,16 @@ func (v View) Parts() (list []roster.Change) {
 		}
 	}
 	return list
+}
+
+// waitsForVotes reports whether a change is one of Parts. Every parting is; from level 2 on, so is
+// the theft of a box without which the others are no majority, as in a circle of two.
+func (t *txn) waitsForVotes(c roster.Change) bool {
+	if c.Kind != roster.Stolen || t.Level() < 2 {
+		return c.Kind == roster.Part
+	}
+	body, _ := c.GoneBody() // it was gathered
+	return t.active(body.Box) && !t.votersStay(body.Box)
 }
 
 // noteParting is called when the roster has the change, and the placements are still those of before.

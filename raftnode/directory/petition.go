@@ -65,7 +65,7 @@ func (p *SignPetition) apply(t *txn) Code {
 		return Missing // it was ended meanwhile
 	case code != Done:
 		return code
-	case needs == 0 && kind != roster.Part && (kind != roster.Inherit || t.isDue(known, p.Waited)): // see Parts
+	case needs == 0 && !t.waitsForVotes(whole) && (kind != roster.Inherit || t.isDue(known, p.Waited)): // see Parts
 		return t.change(whole)
 	case !open && t.meta.Petitions >= petitionRoom(kind):
 		return Full

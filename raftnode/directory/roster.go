@@ -258,14 +258,14 @@ func (t *txn) change(c roster.Change) Code {
 	return t.followKeeper(c)
 }
 
-// votersStay reports whether most of the circle shard's voters are active boxes.
-func (t *txn) votersStay() bool {
+// votersStay reports whether most of the circle shard's voters are active boxes, and none of some that go.
+func (t *txn) votersStay(going ...ident.BoxID) bool {
 	p, _ := t.Placement(ident.CircleShard)
 	lead := 0
 	for _, r := range p.Replicas {
 		switch {
 		case r.Role != placement.Voter:
-		case t.active(r.Box):
+		case t.active(r.Box) && !slices.Contains(going, r.Box):
 			lead++
 		default:
 			lead--
