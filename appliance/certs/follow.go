@@ -91,7 +91,7 @@ func (c *Certs) stored(ctx context.Context, magic *certmagic.Config, name string
 }
 
 // Replace gives up the certificates and their keys, since somebody else may have them,
-// and obtains fresh ones with fresh keys. Visitors get the old ones until then.
+// and obtains fresh ones with fresh keys. Visitors get the old ones until then. The account at the authority goes, too.
 func (c *Certs) Replace(ctx context.Context) error {
 	c.mu.Lock()
 	magic, names := c.magic, c.order.names()
@@ -114,6 +114,9 @@ func (c *Certs) Replace(ctx context.Context) error {
 				c.cfg.Logger.Warn("old certificate not revoked", "name", name, "err", err)
 			}
 		}
+	}
+	if issuer, ok := magic.Issuers[0].(*certmagic.ACMEIssuer); ok && errs == nil {
+		errs = c.closeAccounts(ctx, issuer)
 	}
 	c.takeOver(ctx)
 	return errs

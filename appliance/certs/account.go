@@ -1,0 +1,59 @@
+package certs
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3/acme"
+)
+
+const closeWithin = 30 * time.Second
+
+// closeAccounts ends the circle's accounts at the authority (RFC 8555 §7.3.6), and forgets them; the next certificate gets
+// a new one. An authority remembers for weeks that an account has proved the name, so whoever has its key needs no token.
+func (c *Certs) closeAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer) error {
+	keys, err := c.storage.List(ctx, path.Join("acme", certmagic.StorageKeys.Safe(issuer.IssuerKey()), "users"), true)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, key := range keys {
+		base, is := strings.CutSuffix(key, ".json")
+		if !is {
+			continue
+		}
+		if err := c.closeAccount(ctx, issuer, base); err != nil {
+			c.cfg.Logger.Warn("old account at the authority not closed", "err", err)
+		}
+		err = errors.Join(err, c.storage.Delete(ctx, path.Dir(key)))
+	}
+	return err
+}
+
+func (c *Certs) closeAccount(ctx context.Context, issuer *certmagic.ACMEIssuer, base string) error {
+	record, err := c.storage.Load(ctx, base+".json")
+	key, err2 := c.storage.Load(ctx, base+".key")
+	var account acme.Account
+	if err = errors.Join(err, err2); err == nil {
+		err = json.Unmarshal(record, &account)
+	}
+	if err == nil {
+		account.PrivateKey, err = certmagic.PEMDecodePrivateKey(key)
+	}
+	if err != nil {
+		return fmt.Errorf("read account: %w", err)
+	}
+	line := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: issuer.TrustedRoots}}
+	defer line.CloseIdleConnections()
+	client := acme.Client{Directory: issuer.CA, HTTPClient: &http.Client{Transport: line, Timeout: closeWithin}}
+	_, err = client.UpdateAccount(ctx, acme.Account{Status: acme.StatusDeactivated, Location: account.Location, PrivateKey: account.PrivateKey})
+	return err
+}
