@@ -98,7 +98,7 @@ func (l listing) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	case "fileid":
 		return i.In.ID(i.Node), true
 	case "permissions":
-		return i.Permissions(l.who.Login), true
+		return l.permissions(i), true
 	case "size":
 		return number(i.Below + i.Size), i.Counted || !i.Dir
 	case "favorite":
@@ -117,6 +117,16 @@ func (l listing) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 		return seen.Usual, true
 	}
 	return "", false
+}
+
+// permissions let ownCloud's desktop app delete nothing in an album: when the album's folder is deleted on a laptop, it
+// fetches the folder again, and deletes all files in it that it may.
+func (l listing) permissions(i mounts.Entry) string {
+	letters := i.Permissions(l.who.Login)
+	if i.In.IsAlbum() && seen.Desktop(l.r) && !strings.Contains(strings.ToLower(l.r.UserAgent()), "nextcloud") {
+		return strings.ReplaceAll(letters, "D", "")
+	}
+	return letters
 }
 
 func nextcloudProp(i mounts.Entry, name string) (string, bool) {
