@@ -1,6 +1,6 @@
 // Package fire is the scripted fire: three boxes in three houses, paired by the
 // command line; while a program writes to one of them, that box is killed and its
-// disk wiped; people go on at the others; a fresh box takes the dead one's place
+// disk wiped; people go on at the others, with hearts and comments too; a fresh box takes the dead one's place
 // under load. Everything is done by real processes of this program. It prints
 // figures and fails on any loss.
 package fire
@@ -44,6 +44,7 @@ type story struct {
 	source *source
 	ledger *ledger
 	alone  *ledger // of writes at the one house that is left
+	talk   *talk
 	began  time.Time
 
 	a, b, c, d *child.Box // a burns, d takes its place; nil = not there
@@ -165,6 +166,11 @@ func (s *story) burn(ctx context.Context) error {
 		return err
 	}
 	start := time.Now()
+	if s.talk, err = s.newTalk(ctx, session); err != nil {
+		return err
+	}
+	s.seconds("fire_album_shown_after", time.Since(start))
+	start = time.Now()
 	up, err := s.startUpload(ctx, s.a)
 	if err != nil {
 		return err
@@ -175,6 +181,7 @@ func (s *story) burn(ctx context.Context) error {
 	}
 	reads := startReader(ctx, s.b, s.ledger, s.Seed)
 	defer reads.stop()
+	s.talk.begin(ctx, s.b)
 	s.a.Kill()
 	burnt := time.Now()
 	up.stop()
@@ -280,7 +287,7 @@ func (s *story) recover(ctx context.Context) (err error) {
 		}
 	}
 	s.seconds("fire_all_read_at_three_boxes", time.Since(start))
-	return nil
+	return s.hearTalk(ctx)
 }
 
 // replace has two keepers say what happened.

@@ -21,22 +21,39 @@ func browser() *http.Client {
 
 // logIn fills in the login page of a box and returns the cookie that it gives.
 func logIn(ctx context.Context, box *child.Box) (*http.Cookie, error) {
-	form := url.Values{"login": {person}, "password": {password}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, box.URL()+"/login", strings.NewReader(form.Encode()))
+	return logInAs(ctx, box, person)
+}
+
+func logInAs(ctx context.Context, box *child.Box, login string) (*http.Cookie, error) {
+	resp, err := send(ctx, box, nil, "/login", url.Values{"login": {login}, "password": {password}})
+	if err != nil {
+		return nil, err
+	}
+	if cookies := resp.Cookies(); len(cookies) > 0 { // the session comes first
+		return cookies[0], nil
+	}
+	return nil, fmt.Errorf("log in at %s: the page gives no session", box.URL())
+}
+
+// send sends a form, which must lead on. The answer has no body; it is nil where none came.
+func send(ctx context.Context, box *child.Box, cookie *http.Cookie, path string, form url.Values) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, box.URL()+path, strings.NewReader(form.Encode()))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Header.Set("Origin", box.URL())
+	if cookie != nil {
+		req.AddCookie(cookie)
+	}
 	resp, err := browser().Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("log in at %s: %w", box.URL(), err)
+		return nil, fmt.Errorf("send %s: %w", path, err)
 	}
-	resp.Body.Close()
-	if cookies := resp.Cookies(); resp.StatusCode == http.StatusSeeOther && len(cookies) > 0 { // the session comes first
-		return cookies[0], nil
+	if resp.Body.Close(); resp.StatusCode != http.StatusSeeOther {
+		return resp, fmt.Errorf("send %s at %s: the page answers %s", path, box.URL(), resp.Status)
 	}
-	return nil, fmt.Errorf("log in at %s: the page answers %s", box.URL(), resp.Status)
+	return resp, nil
 }
 
 // seesFiles opens the person's files at a box with a cookie that any box gave.

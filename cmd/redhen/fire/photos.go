@@ -17,11 +17,13 @@ import (
 // photos is how many the person has put into the house that burns.
 const photos = 12
 
+func photoName(i int) string { return fmt.Sprintf("holiday-%d.jpg", i) }
+
 // addPhotos puts them at a box.
 func addPhotos(ctx context.Context, box *child.Box) error {
 	for i := range photos {
 		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, Taken: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
-		if _, err := newDAV(box).put(ctx, fmt.Sprintf("holiday-%d.jpg", i), bytes.NewReader(p.JPEG())); err != nil {
+		if _, err := newDAV(box).put(ctx, photoName(i), bytes.NewReader(p.JPEG())); err != nil {
 			return err
 		}
 	}
