@@ -26,10 +26,14 @@ type laptop struct {
 
 // laptop gives one an address of its own, which leads to box i. The program is nextcloudcmd or owncloudcmd.
 func (c *circle) laptop(t *testing.T, program string, i int, remote string) *laptop {
+	return c.laptopOf(t, person, c.secret, program, i, remote)
+}
+
+func (c *circle) laptopOf(t *testing.T, login, secret, program string, i int, remote string) *laptop {
 	l := &laptop{address: newAddress(t, c.boxes[i]), t: t, c: c, dir: t.TempDir(), home: t.TempDir()}
 	ignored := filepath.Join(l.home, "ignored") // ownCloud's stops without a list
 	l.must(os.WriteFile(ignored, []byte("*~\n"), 0o644))
-	l.command = []string{has(t, program), "--non-interactive", "-u", person, "-p", c.secret, "--exclude", ignored}
+	l.command = []string{has(t, program), "--non-interactive", "-u", login, "-p", secret, "--exclude", ignored}
 	if program == "nextcloudcmd" {
 		l.command = append(l.command, "--path", "/"+remote, l.dir, l.URL)
 	} else {
