@@ -236,6 +236,12 @@ func (n *Node) MoveTo(ctx context.Context, id ident.ReplicaID, boxes []ident.Box
 	return n.eras.MoveTo(ctx, id, boxes)
 }
 
+// BeginAnew has a lost space go on empty. What a box brings of it later comes home. ErrNotLostSpace, ErrNobodyWilling
+// and ErrOldBox say that nothing was changed.
+func (n *Node) BeginAnew(ctx context.Context, space ident.ShardID) error {
+	return n.planner.BeginAnew(ctx, space)
+}
+
 // Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them; nil ends that.
 func (n *Node) Meet(ahead *roster.State) {
 	n.peers.Meet(ahead)

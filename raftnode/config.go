@@ -40,6 +40,7 @@ type Config struct {
 	GarbageAfter time.Duration    // running time for which nothing must need a chunk; 0: 7 days
 	EndedFor     time.Duration    // running time after which an ended space is removed for good; 0: 30 days
 	KeepersPart  int64            // one byte in so many of the disk is its keeper's alone; 0: none
+	NoticeHour   time.Duration    // running time that counts as an hour of a refusal's notice; 0: an hour
 }
 
 // What stands for the zero values of Config.
@@ -72,6 +73,7 @@ func (c *Config) validate() error {
 	}
 	c.KeepEntries = cmp.Or(c.KeepEntries, DefaultKeepEntries)
 	c.EndedFor = cmp.Or(c.EndedFor, DefaultEndedFor)
+	c.NoticeHour = cmp.Or(c.NoticeHour, time.Hour)
 	c.CutEntries = cmp.Or(c.CutEntries, DefaultCutEntries)
 	return nil
 }

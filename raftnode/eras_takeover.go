@@ -148,10 +148,10 @@ func (e *eras) enoughVote(ctx context.Context, rep *replica, others []ident.BoxI
 }
 
 // offerAll has this box go on with the spaces here that lost most of their voters
-// to boxes that left the circle, where it has most of what is left; on the loop.
+// to boxes that left the circle, or are taken for lost, where it has most of what is left; on the loop.
 func (e *eras) offerAll() {
 	for shard, g := range e.loop.groups {
-		if shard == ident.CircleShard || g.standing != placed && g.standing != unplaced || g.rep.failure() != nil || !g.leaderless() || !g.lostMost() {
+		if shard == ident.CircleShard || g.standing != placed && g.standing != unplaced || g.rep.failure() != nil || !g.found && !(g.leaderless() && g.lostMost()) {
 			continue
 		}
 		move(&g.standing, offering)

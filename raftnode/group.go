@@ -32,6 +32,7 @@ type group struct {
 
 	standing standing
 	unled    bool // it lost its place while no other box led it: its state is compared before it goes
+	found    bool // the circle takes its space for lost: it offers an era
 
 	eager  int // ticks in which a fresh shard's first replica asks for votes at once
 	asleep bool

@@ -30,6 +30,12 @@ func refuse(t *testing.T, ctx context.Context, b *raftnodetest.Box, accounts ...
 	}
 }
 
+// withdraw has the placements name a box no more, at once: it is the group's own care that nothing is lost by that.
+func withdraw(t *testing.T, ctx context.Context, b *raftnodetest.Box) {
+	t.Helper()
+	allDone(t, b.Set(ctx, func(s *directory.BoxSettings) { s.Leaving = true }))
+}
+
 func wantCopies(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, copies int) {
 	t.Helper()
 	var want directory.Space
@@ -64,7 +70,7 @@ func TestAVoterStaysWhileItIsNeeded(t *testing.T) {
 		if kept := mustPut(t, ctx, a, space, "x", data); kept < 2 {
 			t.Fatalf("kept in %d houses", kept)
 		}
-		refuse(t, ctx, c.Box("c"), a.Account)
+		withdraw(t, ctx, c.Box("c"))
 		wantCopies(t, ctx, a, space, 3)
 		time.Sleep(2 * time.Minute)
 		if ok, err := c.Voters(ctx, space, "a", "b", "c"); !ok || err != nil {
@@ -137,7 +143,7 @@ func TestNothingIsLostWhenAVoterLeavesUnderLoad(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		space.Store(sp)
-		refuse(t, ctx, c.Box("c"), a.Account)
+		withdraw(t, ctx, c.Box("c"))
 		wait(t, ctx, "d votes instead of c", func() (bool, error) { return c.Voters(ctx, sp, "a", "b", "d") })
 		writers.Wait()
 		t.Logf("c left after %v of writing", time.Since(began))
@@ -195,7 +201,7 @@ func TestASwapThatWasBrokenOffGoesOnAtOnce(t *testing.T) {
 			}
 		})
 		space.Store(sp)
-		refuse(t, ctx, c.Box("c"), c.Box("a").Account)
+		withdraw(t, ctx, c.Box("c"))
 		<-cut
 		time.Sleep(8 * time.Second) // simulated; the brake has let go
 		c.Mesh.Heal()

@@ -41,6 +41,7 @@ type Node struct {
 	upkeep    *upkeep
 	room      *room
 	reporter  *reporter
+	notices   *notices
 	lifecycle *lifecycle
 	eras      *eras
 	healer    *healer
@@ -74,7 +75,7 @@ func newNode(cfg Config) (*Node, error) {
 	n := &Node{base: b, loop: newLoop(b), copies: &copies{b}}
 	n.settler = &settler{base: b, loop: n.loop, waiting: map[awaited][]chan entry.Result{}, leaders: map[ident.ShardID]ident.BoxID{}}
 	n.diary = &diary{b, n.settler, untold{news: make(chan struct{}, 1)}}
-	n.planner = &planner{b, n.settler}
+	n.planner = &planner{base: b, settler: n.settler}
 	n.counter = &counter{b, n.copies}
 	n.spaces = newSpaces(b, n.loop, n.settler, n.diary)
 	n.branches = &branches{base: b, settler: n.settler, planner: n.planner, copies: n.copies, spaces: n.spaces}
@@ -82,6 +83,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.upkeep = &upkeep{base: b, roots: n.roots}
 	n.room = newRoom(b, n.diary, n.spaces, n.roots, n.upkeep)
 	n.reporter = &reporter{b, n.loop, n.spaces, n.branches, n.upkeep}
+	n.notices = &notices{base: b, settler: n.settler, reporter: n.reporter, held: map[ident.ShardID]int{}}
 	n.lifecycle = &lifecycle{b, n.loop, n.diary, n.branches}
 	n.eras = &eras{b, n.loop, n.settler, n.copies, n.branches, n.lifecycle}
 	n.healer = &healer{b, n.loop, n.settler, n.copies, n.spaces, n.reporter, n.lifecycle, n.eras}
@@ -93,6 +95,7 @@ func newNode(cfg Config) (*Node, error) {
 // wire lays every way from a part to one above it.
 func (n *Node) wire() {
 	n.spaces.room = n.room
+	n.planner.notices = n.notices
 	n.on = events{
 		beat:         n.eras.offerAll,
 		follow:       n.steward.followCircle,
@@ -165,6 +168,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.steward.dropRemoved) })
 	n.spawn(n.spaces.keepTidy)
 	n.spawn(n.steward.watchEnded)
+	n.spawn(n.notices.count)
 	n.spawn(n.room.keepClearing)
 	n.spawn(n.room.keepCounting)
 	n.spawn(n.diary.run)

@@ -17,6 +17,7 @@ import (
 type planner struct {
 	*base
 	settler *settler
+	notices *notices // above it: it asks all boxes
 }
 
 // run plans every few seconds while this box leads the circle shard, and
@@ -51,19 +52,28 @@ func (pl *planner) run(ctx context.Context) {
 
 // plan has the leader of the circle shard decide where replicas should be.
 func (pl *planner) plan(ctx context.Context) error {
-	var changes []placement.Change
+	var boxes []placement.Box
+	var spaces []placement.Space
 	versions := map[ident.ShardID]uint64{}
 	err := pl.circle.Directory(func(v directory.View) error {
-		boxes, spaces := planInput(v, versions)
+		boxes, spaces = planInput(v, versions)
 		pl.addRoom(v, boxes, spaces)
-		changes = withoutVotes(v, boxes, spaces, placement.Plan(boxes, spaces))
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	var refused error
+	spaces = pl.notices.heed(ctx, boxes, spaces)
+	changes := placement.Plan(boxes, spaces)
+	refused := pl.circle.Directory(func(v directory.View) error {
+		changes = withoutVotes(v, boxes, spaces, changes)
+		return nil
+	})
 	for _, c := range changes {
+		if len(c.Replicas) == 0 {
+			pl.notices.end(ctx, boxes, spaces, c.Shard, versions[c.Shard])
+			continue
+		}
 		out, err := pl.settler.Command(ctx, directory.Command{SetPlacement: &directory.SetPlacement{
 			Shard: c.Shard, If: versions[c.Shard], Replicas: c.Replicas, Next: c.Next,
 		}})

@@ -23,6 +23,7 @@ func (w *world) check() {
 		{"every replica at level 2", w.allSwitch},
 		{"every write settled", func() (bool, error) { return w.c.Settled(w.ctx, w.space) }},
 		{"every replica complete", func() (bool, error) { return w.c.Complete(w.ctx, w.space) }},
+		{"every space whole at a willing house", w.aWillingHouseHasAll},
 		{"every catalog the same", func() (bool, error) { return w.c.Same(w.space) }},
 		{"every directory the same", func() (bool, error) { return w.c.Same(ident.CircleShard) }},
 	} {

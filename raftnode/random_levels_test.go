@@ -55,15 +55,16 @@ func (w *world) tell(b *raftnodetest.Box) (risen bool) {
 	if err != nil {
 		return false
 	}
-	told := true
+	settings := directory.BoxSettings{Reads: 2}
 	_ = n.Directory(func(v directory.View) error { // without a circle there is nobody to tell
-		told = v.BoxSettings(b.Key.BoxID()).Reads == 2
+		settings = v.BoxSettings(b.Key.BoxID())
 		return nil
 	})
-	if !told {
+	if settings.Reads != 2 {
+		settings.Reads = 2
 		ctx, end := context.WithTimeout(w.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.Command(ctx, directory.Command{SetBox: &directory.SetBox{Settings: directory.BoxSettings{Reads: 2}}}) // or next time
+		_, _ = n.Command(ctx, directory.Command{SetBox: &directory.SetBox{Settings: settings}}) // or next time
 	}
 	return n.Level() == 2
 }

@@ -26,7 +26,7 @@ func (s *Space) Barrier(ctx context.Context) error {
 		switch err := s.barrierElsewhere(ctx); {
 		case err == nil:
 			return nil
-		case errors.Is(err, ErrNoSpace) && s.replicas.get(s.id) == nil:
+		case errors.Is(err, ErrNoSpace) && s.replicas.get(s.id) == nil, errors.Is(err, ErrLost):
 			return err
 		case !pause(ctx, retryMin):
 			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
@@ -62,7 +62,7 @@ func (s *Space) Apart() bool {
 		return rep.apart()
 	}
 	if holders := s.circle.holders(s.id); !slices.ContainsFunc(holders, s.peers.MayBeThere) {
-		return len(holders) > 0
+		return len(holders) > 0 && !s.circle.lost(s.id) // then it fails with ErrLost
 	}
 	s.marks.mu.Lock()
 	apart, heard := s.marks.apart, s.marks.heard

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -194,7 +195,7 @@ func (s *Space) Stats(ctx context.Context) (catalog.Stats, error) {
 // replica that is about to begin, moves or is restored, is waited for a little.
 func (s *Space) ask(ctx context.Context, q readCall) (readReply, error) {
 	if s.hopeless(ctx) {
-		return readReply{}, ErrApart
+		return readReply{}, cmp.Or(s.gone(), ErrApart)
 	}
 	q.Shard = s.id
 	patience, end := context.WithTimeout(ctx, readRetryFor)
@@ -236,6 +237,9 @@ func (s *Space) askOnce(ctx context.Context, q readCall) (readReply, error) {
 
 // askOthers has a holder answer, as the replica here would.
 func (s *Space) askOthers(ctx context.Context, q readCall) (readReply, error) {
+	if err := s.gone(); err != nil {
+		return readReply{}, err
+	}
 	holders := s.circle.holders(s.id)
 	if len(holders) == 0 {
 		return readReply{}, ErrNoSpace

@@ -35,6 +35,9 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if s.cfg.Log.Full() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrFull)
 	}
+	if err := s.gone(); err != nil {
+		return out, 0, err
+	}
 	if insist > 1 && (s.apart() || s.membership().KeptIn(s.peers.HouseOf) < insist) {
 		return out, 0, ErrNeedsHouse // before anything is kept
 	}

@@ -9,7 +9,6 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/disk"
-	"redhen/raftnode/member"
 	"redhen/raftnode/placement"
 	"redhen/raftnode/recovery"
 )
@@ -79,6 +78,10 @@ func (sw *steward) followCircle() {
 // followPlacement begins the replica that this box should hold, and ends one
 // that neither the placement nor the shard itself counts any more.
 func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, first []placement.Replica) {
+	if p.Loss != nil {
+		sw.followLoss(shard, p.Loss)
+		return
+	}
 	var mine *placement.Replica
 	for i := range p.Replicas {
 		if p.Replicas[i].Box == sw.cfg.Box {
@@ -88,6 +91,9 @@ func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, f
 	g := sw.loop.groups[shard]
 	if rep := sw.replicas.get(shard); g == nil && rep != nil {
 		return // being healed
+	}
+	if g != nil {
+		g.found = false
 	}
 	if g != nil && mine != nil && mine.ID == p.Begins && g.id != mine.ID && p.Era > g.mem.Era {
 		if shard != ident.CircleShard { // that one began its era before the directory could say so
@@ -114,7 +120,7 @@ func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, f
 		return // a merge broke off, and these are the records of the side that goes: an empty replica would outlive them
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
-		err := sw.lifecycle.create(shard, mine.ID, member.First(first, mine.ID))
+		err := sw.lifecycle.create(shard, mine.ID, sw.firstOf(shard, p, first, mine.ID))
 		if err != nil || sw.loop.unbegun[shard] {
 			sw.health.trouble(shard, err)
 		}

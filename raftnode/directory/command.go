@@ -54,6 +54,10 @@ type Command struct {
 	DropLink    *DropLink    `cbor:"27,keyasint,omitempty"`
 	ReadRefusal *ReadRefusal `cbor:"28,keyasint,omitempty"`
 
+	CountNotice *CountNotice `cbor:"60,keyasint,omitempty"`
+	LoseSpace   *LoseSpace   `cbor:"61,keyasint,omitempty"`
+	BeginAnew   *BeginAnew   `cbor:"62,keyasint,omitempty"`
+
 	ResetKeeper  *ResetKeeper  `cbor:"35,keyasint,omitempty"`
 	DropPetition *DropPetition `cbor:"36,keyasint,omitempty"`
 
@@ -241,6 +245,9 @@ func (c *Command) action() (action, error) {
 	set(c.PutSpace != nil, c.PutSpace)
 	set(c.Takeover != nil, c.Takeover)
 	set(c.BeginEra != nil, c.BeginEra)
+	set(c.CountNotice != nil, c.CountNotice)
+	set(c.LoseSpace != nil, c.LoseSpace)
+	set(c.BeginAnew != nil, c.BeginAnew)
 	set(c.PutSealed != nil, c.PutSealed)
 	set(c.DropSealed != nil, c.DropSealed)
 	set(c.TakeLease != nil, c.TakeLease)

@@ -19,7 +19,7 @@ type Takeover struct {
 
 // BeginEra begins a new era of a space that lost most of its voters, from the
 // replica of one box that is left. Voters are the boxes that vote in it, by the word
-// of that replica; most of them must be out of the circle.
+// of that replica; most of them must be out of the circle, unless the space is lost.
 type BeginEra struct {
 	Shard   ident.ShardID   `cbor:"1,keyasint"`
 	If      uint64          `cbor:"2,keyasint"` // Placement.Version
@@ -87,12 +87,12 @@ func (b *BeginEra) apply(t *txn) Code {
 		return Invalid // Invariant: a replica ID never names another replica.
 	case !t.active(b.Box):
 		return Stranger
-	case !t.mostAreOut(b.Voters):
+	case p.Loss == nil && !t.mostAreOut(b.Voters):
 		return Refused // they may go on, or may have gone on
 	}
 	t.putPlacement(b.Shard, Placement{
 		Replicas: []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
-		Next:     b.Replica + 1, Era: p.Era + 1, Begins: b.Replica,
+		Next:     b.Replica + 1, Era: p.Era + 1, Begins: b.Replica, Anew: p.Anew,
 	})
 	s, _ := t.Space(b.Shard)
 	box, _ := t.roster.Box(b.Box)

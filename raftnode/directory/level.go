@@ -42,6 +42,8 @@ func (c *Command) Level() uint64 {
 		return 2
 	case *Engage, *Marry:
 		return 2
+	case *CountNotice, *LoseSpace, *BeginAnew:
+		return 2
 	case *PutAccount:
 		return a.Space.level()
 	case *UseInvite:

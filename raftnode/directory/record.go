@@ -113,6 +113,13 @@ type Placement struct {
 	// Begins is the replica with which the present era began; zero in the first one.
 	Era    uint64          `cbor:"4,keyasint,omitempty"`
 	Begins ident.ReplicaID `cbor:"5,keyasint,omitempty"`
+
+	// The rest needs level 2.
+
+	// Loss is nil unless the space is lost. Then there are no Replicas.
+	Loss *Vacancy `cbor:"6,keyasint,omitempty"`
+	// Anew is the last era that began empty; zero: none did.
+	Anew uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 // NumberAt returns the replica that a box should hold, zero when none.
@@ -153,8 +160,7 @@ type BoxSettings struct {
 
 	// The rest needs level 2.
 
-	// Refusals has the dates of Refuses, and is kept by Apply. A refusal from level 1 gets its
-	// dates with the next SetBox or ReadRefusal.
+	// Refusals has the notices for Refuses as they were noted last, and is kept by Apply. Readers ask View.Notices.
 	Refusals map[ident.AccountID]Refusal `cbor:"12,keyasint,omitempty"`
 	// Room is how many bytes the spaces of an account may take here; no entry means no limit.
 	Room map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`

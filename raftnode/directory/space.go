@@ -86,7 +86,7 @@ func (s *SetPlacement) apply(t *txn) Code {
 		return Missing
 	case old.Version != s.If:
 		return Changed
-	case len(s.Replicas) == 0 || s.Next < old.Next:
+	case len(s.Replicas) == 0 || s.Next < old.Next || old.Loss != nil:
 		return Invalid
 	}
 	stays := map[placement.Replica]bool{}
@@ -102,7 +102,7 @@ func (s *SetPlacement) apply(t *txn) Code {
 			return Stranger
 		}
 	}
-	t.putPlacement(s.Shard, Placement{Replicas: s.Replicas, Next: s.Next, Era: old.Era, Begins: old.Begins})
+	t.putPlacement(s.Shard, Placement{Replicas: s.Replicas, Next: s.Next, Era: old.Era, Begins: old.Begins, Anew: old.Anew})
 	return Done
 }
 

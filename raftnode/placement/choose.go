@@ -55,7 +55,7 @@ func (p *planner) choose(s Space) []*load {
 	c.takeAll(kept)
 	c.takeAll(fresh)
 	c.takeAll(over)
-	if len(c.boxes) == 0 {
+	if c.boxes = append(c.boxes, p.bound(s, c.boxes)...); len(c.boxes) == 0 {
 		c.takeAll(p.lastResort(s))
 	}
 	return c.boxes
@@ -104,7 +104,7 @@ func (p *planner) inherits(s Space, b *load) int {
 	return 0
 }
 
-// lastResort returns the boxes that hold s against their keeper's will, when no other box will have it.
+// lastResort returns the boxes that hold s, whatever their keepers want.
 func (p *planner) lastResort(s Space) []*load {
 	return slices.DeleteFunc(p.active(), func(b *load) bool {
 		_, holds := s.on(b.ID)

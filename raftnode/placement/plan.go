@@ -50,6 +50,8 @@ type Space struct {
 	Bytes, Shared int64
 	// Replicas is the placement in force, in any order.
 	Replicas []Replica
+	// Whole are the boxes that are known to have all of it, Released those whose notice for it is over.
+	Whole, Released []ident.BoxID
 	// Next is the replica ID that is drawn next; 1 when 0.
 	Next ident.ReplicaID
 }
@@ -57,7 +59,7 @@ type Space struct {
 // Change is where a shard should be instead. Getting there safely is another's work.
 type Change struct {
 	Shard ident.ShardID
-	// Replicas are ordered by ID.
+	// Replicas are ordered by ID. None: the last copies go.
 	Replicas []Replica
 	Next     ident.ReplicaID
 	// Why is the first reason, in lower-case words, for the log.
@@ -72,7 +74,8 @@ type Change struct {
 // wants copies: one of its owner's own, then one in each house, the others where there
 // is room. What is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box is
 // short of room and another has more (of another house, or of its own), or another house gains a first copy by
-// it. Where all boxes refuse, those that hold copies keep them.
+// it. A refused copy stays beside the others until two willing houses have all of the space, or its notice is over
+// and one other house has. The last ones go when all notices are over, and no box takes the space.
 //
 // Voters stand one to a house: two in two houses, an odd number up to MaxVoters in
 // more. Within a single house they are an odd number of boxes. None is Leaving, while any box stays.
@@ -139,6 +142,9 @@ func (p *planner) add(s Space, box ident.BoxID, sign int) {
 func (p *planner) space(s Space) (c Change, ok bool) {
 	s.Next = max(s.Next, 1)
 	s.Replicas = slices.SortedFunc(slices.Values(s.Replicas), byID)
+	if p.ends(s) {
+		return Change{Shard: s.ID, Next: s.Next, Why: "its notice is over"}, true
+	}
 	var chosen []*load
 	if s.ID == ident.CircleShard {
 		chosen = p.active()

@@ -145,7 +145,7 @@ func TestPlanTable(t *testing.T) {
 		{"the owner's box refuses", "a@1 b@2 c@3 d@4!keeps=P!refuses=P", 0, "1a* 2b* 3c*", "", ""},
 	} {
 		now := parseReplicas(t, tt.now)
-		s := Space{ID: anySpace, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: now, Next: nextOf(now)}
+		s := Space{ID: anySpace, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: now, Next: nextOf(now), Whole: boxIDs("a b c")}
 		changes := Plan(parseBoxes(t, tt.boxes), []Space{s})
 		got, why := "", ""
 		if len(changes) == 1 && changes[0].Shard == anySpace {
@@ -252,6 +252,10 @@ func (c *circle) carryOut(changes []Change) {
 	for _, ch := range changes {
 		i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
 		c.spaces[i].Replicas, c.spaces[i].Next = ch.Replicas, ch.Next
+		c.spaces[i].Whole = nil
+		for _, r := range ch.Replicas {
+			c.spaces[i].Whole = append(c.spaces[i].Whole, r.Box)
+		}
 	}
 }
 
@@ -267,7 +271,7 @@ func (c *circle) check(t *testing.T, ch Change) {
 		t.Errorf("next %d after %d, %q, %d replicas", ch.Next, s.Next, ch.Why, len(ch.Replicas))
 	}
 	houses, voters := map[ident.HouseID]bool{}, map[ident.HouseID]int{}
-	refused := 0
+	refused, whole := 0, map[ident.HouseID]bool{}
 	for _, r := range ch.Replicas {
 		b, ok := active[r.Box]
 		old, had := s.on(r.Box)
@@ -276,6 +280,8 @@ func (c *circle) check(t *testing.T, ch Change) {
 		}
 		if slices.Contains(b.Refuses, s.Owner) && s.ID != ident.CircleShard {
 			refused++
+		} else if slices.Contains(s.Whole, r.Box) {
+			whole[b.House] = true
 		}
 		houses[b.House] = true
 		if r.Role == Voter {
@@ -286,9 +292,9 @@ func (c *circle) check(t *testing.T, ch Change) {
 	switch {
 	case s.ID == ident.CircleShard && len(ch.Replicas) != len(active):
 		t.Errorf("circle shard on %d of %d boxes", len(ch.Replicas), len(active))
-	case s.ID != ident.CircleShard && len(ch.Replicas) > max(s.copies(), refused):
+	case s.ID != ident.CircleShard && len(ch.Replicas)-refused > s.copies():
 		t.Errorf("%d copies, want %d", len(ch.Replicas), s.copies())
-	case refused > 0 && refused < len(ch.Replicas):
+	case refused > 0 && len(whole) >= min(2, s.copies()):
 		t.Errorf("%d copies against the keeper's will", refused)
 	}
 }

@@ -89,7 +89,7 @@ func (b *Box) Start() error {
 		Box: b.Key.BoxID(), Dir: b.dir, Log: log, Chunks: chunks, Net: b.c.Mesh.Join(b.Key.BoxID()),
 		Logger: logger, PromoteAfter: b.c.cfg.PromoteAfter, Known: b.c.known(), FS: b.fs(),
 		KeepEntries: b.c.cfg.KeepEntries, CutEntries: b.c.cfg.CutEntries,
-		SweepEvery: b.c.cfg.SweepEvery, EndedFor: b.c.cfg.EndedFor, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
+		SweepEvery: b.c.cfg.SweepEvery, EndedFor: b.c.cfg.EndedFor, NoticeHour: b.c.cfg.NoticeHour, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
 		KeepersPart: b.c.cfg.KeepersPart,
 	}
 	var node *raftnode.Node

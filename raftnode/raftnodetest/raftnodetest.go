@@ -34,6 +34,7 @@ type Config struct {
 	GarbageAfter time.Duration
 	EndedFor     time.Duration
 	KeepersPart  int64
+	NoticeHour   time.Duration
 	Logger       *slog.Logger // nil: none
 
 	// Dir is where the boxes' folders are; empty: a folder of the test. With OnDisk they hold

@@ -1,0 +1,144 @@
+package raftnode
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/placement"
+)
+
+// askEvery is the least time between two questions of the planner to all boxes.
+const askEvery = 4 * time.Second
+
+// doubt is a space of which no box may have anything.
+type doubt struct {
+	directory.LoseSpace
+	holders []ident.BoxID // placed, and in the circle
+	roster  int
+}
+
+// heed returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
+// refused. Lost ones are left out, since there is nothing to copy from; the circle is told of them.
+func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Space {
+	var doubts []doubt
+	_ = ns.circle.Directory(func(v directory.View) error { // the planner has just read it
+		doubts = ns.doubts(v, boxes)
+		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.Lost(s.ID) })
+		release(v, boxes, spaces)
+		return nil
+	})
+	waits := slices.ContainsFunc(spaces, func(s placement.Space) bool { return s.Waits(boxes) })
+	if !waits && len(doubts) == 0 || time.Since(ns.asked) < askEvery {
+		return spaces
+	}
+	ns.asked = time.Now()
+	answers, err := ns.reporter.CircleStatus(ctx)
+	if err != nil {
+		return spaces
+	}
+	for i, s := range spaces {
+		spaces[i].Whole = wholeAt(answers, s)
+	}
+	for _, d := range doubts {
+		ns.judge(ctx, d, answers)
+	}
+	return spaces
+}
+
+// release tells each space at which boxes its notice is over. None is while a holder has yet to note its own as it holds:
+// by the copy that goes it may know that it need not begin again.
+func release(v directory.View, boxes []placement.Box, spaces []placement.Space) {
+	unnoted := map[int]bool{}
+	for _, b := range boxes {
+		all, noted := v.Notices(b.ID), v.BoxSettings(b.ID).Refusals
+		for i, s := range spaces {
+			switch n := all[s.Owner]; {
+			case !b.Active || n.Covers[s.ID].Replica == 0:
+			case n.Over():
+				spaces[i].Released = append(spaces[i].Released, b.ID)
+			case n.Covers[s.ID].Last && n.Version != 0 && !n.Noted(noted[s.Owner]):
+				unnoted[i] = true
+			}
+		}
+	}
+	for i := range unnoted {
+		spaces[i].Released = nil
+	}
+}
+
+// wholeAt returns the boxes whose placed replicas have every entry and every chunk, by the word of the leader.
+func wholeAt(answers []Status, s placement.Space) (whole []ident.BoxID) {
+	for _, st := range answers {
+		lead := st.shard(s.ID)
+		for _, m := range lead.Members {
+			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool { return r.ID == m.Replica && r.Box == m.Box })
+			if lead.Leads && !lead.Apart && placed && m.Alive && m.Complete() {
+				whole = append(whole, m.Box)
+			}
+		}
+	}
+	return whole
+}
+
+// shard is what a box says of one; zero where it says nothing.
+func (st Status) shard(id ident.ShardID) (sh ShardStatus) {
+	if i := slices.IndexFunc(st.Shards, func(sh ShardStatus) bool { return sh.Shard == id }); i >= 0 {
+		sh = st.Shards[i]
+	}
+	return sh
+}
+
+// doubts returns the spaces that may have left with a box. None has whose beginner is there: that has a state, or makes one.
+func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt) {
+	if v.Level() < 2 || !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
+		return nil
+	}
+	r := v.Roster()
+	for _, s := range v.Spaces() {
+		p, _ := v.Placement(s.ID)
+		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, roster: r.Len()}, false
+		for _, one := range p.Replicas {
+			if r.Active(one.Box) {
+				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
+			}
+		}
+		if p.Loss == nil && !begun && (ns.held[s.ID] != d.roster || len(d.holders) == 0) {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// judge has a space called lost when all its holders have answered, and no box has anything of it.
+func (ns *notices) judge(ctx context.Context, d doubt, answers []Status) {
+	silent := slices.Clone(d.holders)
+	for _, st := range answers {
+		if sh := st.shard(d.Space); sh.Applied > 0 || sh.Leader != "" || sh.Failed != "" {
+			if slices.Contains(d.holders, st.Box) {
+				ns.held[d.Space] = d.roster
+			}
+			return
+		}
+		silent = slices.DeleteFunc(silent, func(b ident.BoxID) bool { return b == st.Box })
+	}
+	if len(silent) == 0 && ns.decide(ctx, directory.Command{LoseSpace: &d.LoseSpace}) {
+		ns.log.Warn("space is lost", "shard", d.Space)
+	}
+}
+
+// end has the last copies of a space go, whose notices are over and which none of the boxes takes.
+func (ns *notices) end(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
+	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
+	lose := directory.LoseSpace{Space: s.ID, If: version, Refused: true}
+	for _, b := range boxes {
+		if b.Active && !slices.Contains(b.Refuses, s.Owner) {
+			lose.Full = append(lose.Full, b.ID)
+		}
+	}
+	if ns.decide(ctx, directory.Command{LoseSpace: &lose}) {
+		ns.log.Warn("last copy goes", "shard", s.ID)
+	}
+}
