@@ -76,6 +76,7 @@ type Config struct {
 	Relays []addrbook.Rented // relays that belong to no circle, through which this one may be reached
 
 	PromoteAfter time.Duration // see raftnode.Config
+	NoticeHour   time.Duration // the same
 
 	TryAgain time.Duration // the first pause of a box that is stuck; it grows to six times that. 0 = 5 seconds
 
@@ -308,7 +309,7 @@ func (a *Appliance) openLinks() (err error) {
 	a.node, err = raftnode.Open(raftnode.Config{
 		Box: a.id, Dir: a.cfg.Dir, Log: a.raftLog, Chunks: a.chunks, Net: a.peers,
 		Logger: a.log, PromoteAfter: a.cfg.PromoteAfter, Known: a.knownBoxes(), Salvaged: a.salvaged, Remains: a.remains,
-		KeepersPart: keepersPart,
+		KeepersPart: keepersPart, NoticeHour: a.cfg.NoticeHour,
 	})
 	if err != nil {
 		return err

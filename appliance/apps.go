@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/upload"
 	"redhen/appliance/web/page"
+	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
@@ -69,7 +70,20 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 	return cloud.Person{
 		ID: id, Login: acc.Name, Was: was, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
 		Albums: appAlbums{u.a, id},
+		Begun:  func() uint64 { return u.begun(id) },
 	}, err
+}
+
+// begun sums up the eras in which a person's files and albums began empty.
+func (u appUsers) begun(who ident.AccountID) (sum uint64) {
+	_ = u.a.node.Directory(func(v directory.View) error { // without records no list is given
+		for _, s := range v.SpacesOf(who) {
+			p, _ := v.Placement(s.ID)
+			sum += p.Anew
+		}
+		return nil
+	})
+	return sum
 }
 
 // purge removes for good what a person has removed. What they put into albums stays there.
@@ -91,7 +105,7 @@ func (m marks) Barrier(ctx context.Context) error {
 	if m.space.Apart() {
 		return space.ErrBehind
 	}
-	return m.space.Barrier(ctx)
+	return known(m.space.Barrier(ctx))
 }
 
 // Shown returns the mark as text. One that not even this box can vouch for is none: an old box that

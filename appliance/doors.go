@@ -63,7 +63,7 @@ func (a *Appliance) openDoors() (err error) {
 	}
 	cfg := web.Config{
 		Organizer: a.shared.organizer, Photos: a.shared.photos, Previews: a.shared.previews, Uploads: a.shared.uploads,
-		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch,
+		Box: a.id, Circle: a.circle, Desk: a.circle.Desk(), Sessions: a.accounts, Status: a.watch, Copies: a.node,
 		Spaces: a.spaces(), Trash: a.trash(), Albums: new(a.Albums()), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image, Alarm: a.alarm,

@@ -304,6 +304,7 @@ func known(err error) error {
 		raftnode.ErrStateDamaged: space.ErrListDamaged,
 		raftnode.ErrApart:        space.ErrUnreachable,
 		raftnode.ErrNoSpace:      space.ErrUnreachable,
+		raftnode.ErrLost:         space.ErrLost,
 		raftnode.ErrLate:         context.DeadlineExceeded,
 		chunk.ErrMissing:         space.ErrOwed,
 	} {

@@ -40,6 +40,7 @@ import (
 type Config struct {
 	Net          p2ptest.Config // how the simulated internet behaves
 	PromoteAfter time.Duration  // see raftnode.Config; 0: 5 seconds
+	NoticeHour   time.Duration  // see raftnode.Config
 	Pages        bool           // the boxes have theirs, for a Browser
 	Mail         alarm.Send     // takes the letters of all boxes; needed where a circle has a mail server
 	AlarmHour    time.Duration  // see alarm.Config
@@ -125,7 +126,7 @@ func (b *Box) Start() {
 	a, err := appliance.Open(appliance.Config{
 		HTTP: map[bool]string{true: "localhost:80"}[b.w.cfg.Pages], Door: func(_, _ string) (net.Listener, error) { return b.door, nil },
 		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
-		Room:    b.Room,
+		Room: b.Room, NoticeHour: b.w.cfg.NoticeHour,
 		Machine: fstest.MapFS{}, // no temperature of the day changes a test
 		Socket:  func(string) (net.Listener, error) { return newSilence(), nil },
 		Logger:  slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),

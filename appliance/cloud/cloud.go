@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -43,6 +44,17 @@ type Person struct {
 	Marks seen.Space
 	// Albums stand in their top folder; nil means none.
 	Albums mounts.Albums
+	// Begun is another number whenever their space or one of the albums has begun empty after a loss; nil or zero: none has.
+	Begun func() uint64
+}
+
+// fingerprint is another one for each time that a space began empty: a desktop app that was off meanwhile has no cookie
+// that tells, and would remove all that it has.
+func (p Person) fingerprint(ofVisit string) string {
+	if p.Begun == nil || p.Begun() == 0 {
+		return ofVisit
+	}
+	return ofVisit + "-anew" + strconv.FormatUint(p.Begun(), 10)
 }
 
 // inPaths is the name by which the app knows the person.

@@ -112,9 +112,9 @@ func (l listing) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 		return davxml.Text(i.In.OwnerName), true
 	case "data-fingerprint":
 		if l.visit != nil {
-			return davxml.Text(l.visit.Fingerprint()), true
+			return davxml.Text(l.who.fingerprint(l.visit.Fingerprint())), true
 		}
-		return seen.Usual, true
+		return davxml.Text(l.who.fingerprint(seen.Usual)), true
 	}
 	return "", false
 }

@@ -43,6 +43,8 @@ var (
 	ErrListDamaged = errors.New("the list is damaged")
 	// ErrUnreachable: no box that holds the space answers.
 	ErrUnreachable = errors.New("no copy in reach")
+	// ErrLost: nor will one, since no house has a copy. Its status is never one that a program takes for a removal.
+	ErrLost = fmt.Errorf("%w: lost", ErrUnreachable)
 	// ErrBehind: this box may lack what the program that asks has seen at another.
 	ErrBehind = errors.New("may be behind")
 	// ErrUnsettled: it is kept in this house alone, and the program must not count on it yet.
@@ -151,6 +153,7 @@ func troubles() []trouble {
 		{ErrFull, http.StatusInsufficientStorage, "full"},
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
 		{ErrListDamaged, http.StatusServiceUnavailable, "list-damaged"},
+		{ErrLost, http.StatusServiceUnavailable, "lost"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
 		{ErrBehind, http.StatusServiceUnavailable, "behind"},
 		{ErrUnsettled, http.StatusServiceUnavailable, "unsettled"},

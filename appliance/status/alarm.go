@@ -36,7 +36,7 @@ const Houses = "houses"
 
 // Concerns reports whether the alarm is for the person of a login name.
 func (a Alarm) Concerns(login string, keeper bool) bool {
-	return keeper || a.Everybody || slices.Contains(a.Spaces, login)
+	return keeper || a.Everybody || a.isAbout(login)
 }
 
 // Sight is what a box has seen at one moment.

@@ -21,6 +21,7 @@ type Brief struct {
 	Elsewhere []string
 	Doubtful  []string
 	only      []string // of those: no other house in reach has any of it
+	unwilling string   // a sentence about what no other house is willing to keep
 	// Place is the box with its house, or the house where that has the same name.
 	Place string
 	// Known and Lost say the same in sentences.
@@ -78,7 +79,7 @@ func (r Report) Dark(w *words.Words) (list []Brief) {
 
 // tell puts it into sentences.
 func (b *Brief) tell(w *words.Words, r Report) {
-	b.Elsewhere = []string{}
+	b.Elsewhere, b.unwilling = []string{}, r.unwillingAfter(w, b.House)
 	for _, sp := range r.onlyAt(b.House) {
 		b.only, b.Doubtful = append(b.only, sp.Title), append(b.Doubtful, sp.Title)
 	}
@@ -110,7 +111,7 @@ func (b Brief) doubt(w *words.Words) (text string) {
 	if len(b.only) > 0 {
 		text += " " + w.Say("brief.only", "house", b.House, "spaces", w.List(b.only))
 	}
-	return text
+	return text + b.unwilling
 }
 
 // onlyAt returns the spaces that a house keeps, and no box in reach.

@@ -53,7 +53,7 @@ type Calm struct {
 // LeadsTo reports whether the line says what a fault says, and has a button that leads to it.
 func (c Calm) LeadsTo(f Fault) bool {
 	return slices.Contains(map[Todo][]Code{
-		DoHelp:     {CodeOneHouse, CodeLastCopy, CodeLastRoom},
+		DoHelp:     {CodeOneHouse, CodeLastNotice, CodeLastCopy, CodeLastRoom},
 		DoSeeLost:  {CodeBytesMissing, CodeNoCopy, CodeListLoss},
 		DoMakeRoom: {CodeDiskFull},
 	}[c.Do], f.Code)
@@ -76,6 +76,10 @@ type Kept struct {
 	// NoRoom are the houses that have no room for a copy, Helpers their keepers.
 	NoRoom  []string
 	Helpers string
+	// Going is the last of the copies under notice, zero when there is none. Staying are the willing houses. Ending: no copy stays.
+	Going   Going
+	Staying []string
+	Ending  bool
 	// Waking: this box has just started, there are others, and it heard none.
 	Waking bool
 	// New counts the changes that are in one house only, since NewSince.
@@ -185,6 +189,10 @@ func (k Kept) row(w *words.Words, all string) Calm {
 		c := line(RedEgg, "calm.lost.perhaps")
 		c.Do = DoSeeLost
 		return c
+	case k.Ending && !k.Going.Until.IsZero():
+		c := line(RedEgg, k.endingLine(), "date", w.Date(k.Going.Until))
+		c.Do = DoHelp
+		return c
 	case k.Last != "" || k.Crowded && n == 1 && k.Wanted > 1:
 		if k.Last == "" {
 			k.Last = s.whole[0].House
@@ -230,6 +238,8 @@ func (k Kept) beside(w *words.Words, s sorted) string {
 	long, brief := split(s.away, func(h Keeping) bool { return k.Now.Sub(h.Away) >= countsFor })
 	brief, _ = split(brief, func(h Keeping) bool { return k.Now.Sub(h.Away) >= awayBrief })
 	switch {
+	case k.goingNote(w) != "":
+		return k.goingNote(w)
 	case k.newFor() >= newBrief:
 		return w.Say("calm.coming", "n", k.New)
 	case len(long) > 0:

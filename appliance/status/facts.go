@@ -130,6 +130,8 @@ type BoxFacts struct {
 	Elsewhere []ident.BoxID
 	Refuses   []ident.AccountID // whose files its keeper does not keep
 	Leaving   bool
+	// Notices are those for Refuses; none while no notice can run.
+	Notices map[ident.AccountID]directory.Refusal
 }
 
 // SpaceFacts is one space.
@@ -142,9 +144,12 @@ type SpaceFacts struct {
 	// Maker is what friends call the owner of an album. That has no Title here: a report is everybody's.
 	Maker string
 
-	Account  ident.AccountID // that owns it
-	Placed   []ident.BoxID   // where the circle wants its copies; boxes that are gone may be among them
-	Bereaved bool            // a box that is gone may have had one
+	Account  ident.AccountID    // that owns it
+	Placed   []ident.BoxID      // where the circle wants its copies; boxes that are gone may be among them
+	Bereaved bool               // a box that is gone may have had one
+	Loss     *directory.Vacancy // nil unless the circle has noted that no box has it
+	People   []string           // the login names of its owner and members
+	Called   string             // the title of an album, for those people alone
 }
 
 // Theft is a box that was marked as stolen.
@@ -187,6 +192,7 @@ func readSpace(v directory.View, s directory.Space, names map[ident.AccountID]st
 	}
 	r := v.Roster()
 	p, _ := v.Placement(s.ID)
+	f.Loss, f.People, f.Called = p.Loss, readPeople(v, s), s.Title
 	for _, one := range p.Replicas {
 		f.Placed = append(f.Placed, one.Box)
 	}
@@ -212,10 +218,13 @@ func ReadCircle(v directory.View) (Circle, error) {
 		c.Boxes = append(c.Boxes, BoxFacts{
 			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], Given: v.BoxSettings(b.ID).Given, Elsewhere: v.BoxSettings(b.ID).Elsewhere,
 			Reads: v.BoxSettings(b.ID).Reads, Behind: slices.Contains(old, b.ID), Refuses: v.BoxSettings(b.ID).Refuses, Leaving: v.BoxSettings(b.ID).Leaving,
+			Notices: v.Notices(b.ID),
 		})
 	}
 	for _, s := range v.Spaces() {
-		c.Spaces = append(c.Spaces, readSpace(v, s, names))
+		if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.People) > 0 { // else nobody misses it
+			c.Spaces = append(c.Spaces, sf)
+		}
 	}
 	for _, p := range v.Petitions() {
 		if one, ok := readPetition(v, p, names); ok {

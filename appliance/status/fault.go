@@ -53,8 +53,14 @@ type Fault struct {
 	Help string `json:"help"`
 	// Spaces names those whose people it concerns, keepers or not.
 	Spaces []string `json:"spaces,omitempty"`
+	people []string // the login names of their owners and members
 	// Details are for a helper; they may use any word.
 	Details []string `json:"details,omitempty"`
+}
+
+// isAbout reports whether the fault is about a space that the person of a login name owns, or is a member of.
+func (f Fault) isAbout(login string) bool {
+	return slices.Contains(f.Spaces, login) || slices.Contains(f.people, login)
 }
 
 // row is one kind of fault, and how it is found. Its words are "fault.CODE.what" and so
@@ -71,6 +77,7 @@ type finding struct {
 	since   time.Time
 	details []string
 	spaces  []string
+	people  []string
 	variant string // where "fault.CODE.PART.VARIANT" has words, those are said
 }
 
@@ -117,6 +124,6 @@ func (r row) tell(w *words.Words, f finding) Fault {
 		}
 		return words.Capital(w.Say(key, pairs...))
 	}
-	return Fault{Code: r.code, Weight: r.weight, Since: f.since, Details: f.details, Spaces: f.spaces,
+	return Fault{Code: r.code, Weight: r.weight, Since: f.since, Details: f.details, Spaces: f.spaces, people: f.people,
 		What: text("what"), Lost: text("lost"), Heals: text("heals"), Do: text("do"), Help: text("help")}
 }

@@ -15,6 +15,7 @@ func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 	f := t.f
 	k := Kept{Now: f.Now, Wanted: sp.Wanted, Last: sp.Last, Nowhere: sp.Lost, Crowded: sp.Crowded(), Lone: len(f.Circle.Houses) == 1, Full: f.Disk.Total > 0 && f.Disk.Free < FullBytes}
 	k.NoRoom, k.Helpers = sp.Full, t.keepersAt(sp.Full...)
+	k.Going, k.Staying, k.Ending = sp.LastGoing(), sp.Staying, sp.Ending
 	members := t.members(sp.ID)
 	for _, h := range f.Circle.Houses {
 		if one, ok := t.keeping(sp.ID, h, members, houses, past); ok {

@@ -131,8 +131,17 @@ type Space struct {
 	// LastBeside is the house that would be so without the box that reports.
 	Last       string `json:"last,omitempty"`
 	LastBeside string `json:"lastBeside,omitempty"`
-	// Lost: the last box that had it is gone.
-	Lost bool `json:"lost,omitempty"`
+	// Going are the copies under notice, the first to go first. Staying are the willing houses with room; Ending: none of them has a copy.
+	Going   []Going  `json:"going,omitempty"`
+	Staying []string `json:"-"`
+	Ending  bool     `json:"ending,omitempty"`
+	// Lost: the last box that had it is gone; or, GivenUp, the notice for its last copy is over.
+	Lost    bool `json:"lost,omitempty"`
+	GivenUp bool `json:"givenUp,omitempty"`
+	// Owner is who is given notice, and can begin anew.
+	Owner  ident.AccountID `json:"-"`
+	people []string
+	called string
 	// Copies is the number of boxes in reach that have everything.
 	Copies int `json:"copies"`
 	// Houses are the names of the houses in reach that have everything.

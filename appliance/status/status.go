@@ -173,10 +173,10 @@ func (w *Watch) Neighbours(ctx context.Context) ([]BoxFacts, error) {
 	return w.last.Neighbours(), nil
 }
 
-// changes sums up who is in the circle, and what the keeper of this box decided: a report from before a change is none any more.
+// changes sums up who is in the circle, what the keeper of this box decided, and whom others refuse: a report from before a change is none any more.
 func (w *Watch) changes() (sum string) {
 	_ = w.cfg.Node.Directory(func(v directory.View) error { // without a circle, facts says so
-		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box))
+		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box), refusalsOf(v))
 		return nil
 	})
 	return sum

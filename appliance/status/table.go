@@ -44,11 +44,13 @@ const (
 	CodeStolen         Code = "box-stolen"
 
 	// Houses that will not keep a copy, or cannot.
-	CodeNoCopy   Code = "no-copy"
-	CodeLastCopy Code = "last-copy"
-	CodeRefused  Code = "copies-refused"
-	CodeLastRoom Code = "last-room"
-	CodeNoRoom   Code = "copies-no-room"
+	CodeNoCopy     Code = "no-copy"
+	CodeLastCopy   Code = "last-copy"
+	CodeRefused    Code = "copies-refused"
+	CodeNotice     Code = "copy-goes"
+	CodeLastNotice Code = "last-copy-goes"
+	CodeLastRoom   Code = "last-room"
+	CodeNoRoom     Code = "copies-no-room"
 
 	// Cards that forgot.
 	CodeCardBehind Code = "card-behind"
@@ -91,6 +93,7 @@ func dangers() []row {
 		{code: CodeParted, weight: Danger, find: findParted(false)},
 		{code: CodeBytesMissing, weight: Danger, find: findBytesMissing},
 		{code: CodeNoCopy, weight: Danger, find: findNoCopy},
+		{code: CodeLastNotice, weight: Danger, find: findGoing(true)},
 		{code: CodeLastCopy, weight: Danger, find: findLastCopy},
 		{code: CodeLastRoom, weight: Danger, find: findNoRoom(true)},
 		{code: CodeDiskFull, weight: Danger, find: findDisk(true)},
@@ -122,6 +125,7 @@ func cares() []row {
 		{code: CodeSilent, weight: Care, find: findSilent},
 		{code: CodeHouseAway, weight: Care, find: findAway},
 		{code: CodeOneHouse, weight: Care, find: findOneHouse},
+		{code: CodeNotice, weight: Care, find: findGoing(false)},
 		{code: CodeRefused, weight: Care, find: findRefused},
 		{code: CodeNoRoom, weight: Care, find: findNoRoom(false)},
 		{code: CodeWaiting, weight: Care, find: findWaiting},

@@ -166,6 +166,7 @@ func (t *tally) spaces() []Space {
 		}
 		s.Deciding, s.Deciders = t.deciders(lead)
 		slices.SortFunc(s.Houses, alphabet.Compare)
+		t.countGoing(&s, sf)
 		for _, st := range t.f.Boxes {
 			for _, sh := range st.Shards {
 				if sh.Shard == sf.ID {

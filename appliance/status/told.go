@@ -14,7 +14,7 @@ func (r Report) Told(keeper bool) []Fault { return r.ToldTo("", keeper) }
 // ToldTo is Told with what concerns the space of a name.
 func (r Report) ToldTo(name string, keeper bool) (list []Fault) {
 	for _, f := range r.Faults {
-		if !r.tells(f, keeper) && !slices.Contains(f.Spaces, name) {
+		if !r.tells(f, keeper) && !f.isAbout(name) {
 			continue
 		}
 		if silence(f.Code) && r.Calm.Egg != RedEgg {

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 
 	"redhen/appliance/words"
 	"redhen/provision/alphabet"
@@ -89,7 +90,9 @@ func (t *tally) countHosts(s *Space, sf SpaceFacts) {
 	t.hosts[sf.ID] = h
 	s.Unwilling, s.Full = slices.Concat(h.refusing, h.leaving), slices.Concat(h.full, h.cramped)
 	s.Possible = max(1, min(sf.Copies, len(h.willing)-len(h.cramped))-len(h.full))
-	s.Lost = h.elsewhere && sf.Bereaved && (len(h.placed) == 0 || len(t.answers) == len(t.boxes))
+	s.Staying, s.Owner, s.people, s.called = without(h.willing, h.cramped), sf.Account, sf.People, sf.Called
+	s.GivenUp = sf.Loss != nil && len(sf.Loss.Refused) > 0
+	s.Lost = sf.Loss != nil || h.elsewhere && sf.Bereaved && (len(h.placed) == 0 || len(t.answers) == len(t.boxes))
 	if sf.ID == ident.CircleShard || s.Lost || sf.Copies < 2 {
 		return
 	}
@@ -107,13 +110,14 @@ func (t *tally) countHosts(s *Space, sf SpaceFacts) {
 	}
 }
 
-// IfLeft says whose files one house alone would keep if this box left; empty when nobody's.
+// IfLeft says whose files one house alone would keep if this box left, or no willing one; empty when nobody's.
 func (r Report) IfLeft(w *words.Words) string {
 	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool { return s.LastBeside == "" })
-	if len(list) == 0 {
-		return ""
+	text := r.unwillingAfter(w, r.House)
+	if len(list) > 0 {
+		text = w.Say("space.if-left", "spaces", spacesWords(w, list)) + text
 	}
-	return w.Say("space.if-left", "spaces", spacesWords(w, list))
+	return strings.TrimSpace(text)
 }
 
 // alike makes one finding of all spaces of which the same is to be said.
@@ -132,6 +136,7 @@ func (s *scene) alike(say func(Space, hosts) (variant string, pairs []string)) (
 		}
 		spaces[i] = append(spaces[i], sp)
 		list[i].variant, list[i].spaces = variant, append(list[i].spaces, sp.Name)
+		list[i].people = append(list[i].people, sp.people...)
 		list[i].about["spaces"] = spacesWords(s.Words, spaces[i])
 	}
 	return list
@@ -171,6 +176,9 @@ func findNoCopy(s *scene) []finding {
 		if !sp.Lost {
 			return "", nil
 		}
+		if sp.GivenUp {
+			return "refused", []string{}
+		}
 		return "", []string{}
 	})
 }
@@ -179,7 +187,7 @@ func findLastCopy(s *scene) []finding {
 	return s.alike(func(sp Space, h hosts) (variant string, pairs []string) {
 		helpers := h.refusing
 		switch {
-		case sp.Last == "":
+		case sp.Last == "" || len(sp.Going) > 0:
 			return "", nil
 		case h.elsewhere:
 			variant, helpers = "away", []string{sp.Last}
@@ -192,7 +200,7 @@ func findLastCopy(s *scene) []finding {
 
 func findRefused(s *scene) []finding {
 	return s.alike(func(sp Space, h hosts) (string, []string) {
-		if sp.Last != "" || sp.Lost || len(h.refusing) == 0 || len(h.willing) >= sp.Wanted {
+		if sp.Last != "" || sp.Lost || len(sp.Going) > 0 || len(h.refusing) == 0 || len(h.willing) >= sp.Wanted {
 			return "", nil
 		}
 		return "", []string{"why", s.whyNot(h), "keepers", s.keepersAt(h.refusing...)}

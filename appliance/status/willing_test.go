@@ -8,6 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
+	"redhen/raftnode/directory"
 )
 
 // refusedBy is three houses, of which some have just refused ada.
@@ -16,6 +17,14 @@ func refusedBy(boxes ...int) Facts {
 	f.Circle.Spaces[1].Account, f.Circle.Spaces[1].Placed = "aa", []ident.BoxID{boxID(1), boxID(2), boxID(3)}
 	for _, n := range boxes {
 		f.Circle.Boxes[n-1].Refuses = []ident.AccountID{"aa"}
+	}
+	return f
+}
+
+// noticed has so many days pass of all notices for ada.
+func noticed(f Facts, days int64) Facts {
+	for i := range f.Circle.Boxes {
+		f.Circle.Boxes[i].Notices = map[ident.AccountID]directory.Refusal{"aa": {Hours: 24 * days}}
 	}
 	return f
 }
@@ -72,9 +81,12 @@ func TestOnlyHousesCountThatWillAndCan(t *testing.T) {
 		says  string
 	}{
 		"one refuses":             {leftAt(refusedBy(3), 2), Yes, CodeRefused, "Hill Farm"},
-		"two have just refused":   {refusedBy(2, 3), No, CodeLastCopy, "Only Oak Street"},
+		"two have just refused":   {refusedBy(2, 3), Yes, CodeNotice, "only when every box of the circle is updated"},
+		"two have given notice":   {noticed(refusedBy(2, 3), 60), Yes, CodeNotice, "in 30 days"},
+		"all have given notice":   {noticed(refusedBy(1, 2, 3), 0), No, CodeLastNotice, "30 days after their owner has read"},
+		"a notice is over":        {noticed(refusedBy(2, 3), 90), Yes, CodeNotice, "as soon as another house has everything"},
 		"two refused long ago":    {leftAt(refusedBy(2, 3), 1), No, CodeLastCopy, "Hill Farm and Mill Lane"},
-		"all refuse":              {leftAt(refusedBy(1, 2, 3), 1), No, CodeLastCopy, "all the same"},
+		"all refuse":              {leftAt(refusedBy(1, 2, 3), 1), No, CodeLastNotice, "only when every box of the circle is updated"},
 		"one refuses, one leaves": {leftAt(leaving, 1), No, CodeLastCopy, "Hill Farm is leaving"},
 		"the last is away":        {stranded(away(refusedBy(1, 2), 3), 3), No, CodeLastCopy, "not in reach"},
 		"ticked again too late":   {stranded(away(refusedBy(), 3), 1, 2, 3), No, CodeLastCopy, "not in reach"},
@@ -102,6 +114,9 @@ func TestOnlyHousesCountThatWillAndCan(t *testing.T) {
 func TestWhoGivesUpTheLastButOneIsWarned(t *testing.T) {
 	if got := Build(refusedBy(3)).IfLeft(nil); !strings.Contains(got, "ada") || Build(refusedBy()).IfLeft(nil) != "" {
 		t.Errorf("before leaving: %q", got)
+	}
+	if b, _ := Build(noticed(refusedBy(1, 2), 0)).Brief(nil, boxID(3)); !strings.Contains(b.Lost, "only house that is willing to keep the files of ada") {
+		t.Errorf("before the only willing one is said to be gone: %+v", b)
 	}
 	if b, _ := Build(stranded(away(refusedBy(1, 2), 3), 3)).Brief(nil, boxID(3)); len(b.Doubtful) != 1 || !strings.Contains(b.Lost, "only copy") {
 		t.Errorf("before the last is said to be gone: %+v", b)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/status"
+	"redhen/appliance/web/going"
 	"redhen/appliance/web/marry"
 	"redhen/appliance/web/tell"
 	"redhen/appliance/words"
@@ -19,6 +20,8 @@ type deed struct {
 	Head, Text, Path, Button string
 	// says is the kind of fault that it tells better, with a button; empty: none.
 	says status.Code
+	// of are the spaces of which it tells that; none: it tells all.
+	of []string
 }
 
 // matters is all that whoever looks is told, on pages and in their app: what they have to do,
@@ -26,8 +29,12 @@ type deed struct {
 func (q *request) matters(r status.Report) ([]deed, []status.Fault) {
 	deeds := q.deeds(r)
 	return deeds, slices.DeleteFunc(r.ToldTo(q.Who.Name, q.IsKeeper()), func(f status.Fault) bool {
-		return slices.ContainsFunc(deeds, func(d deed) bool { return d.says == f.Code })
+		return slices.ContainsFunc(deeds, func(d deed) bool { return d.tells(f) })
 	})
+}
+
+func (d deed) tells(f status.Fault) bool {
+	return d.says == f.Code && (d.of == nil || !slices.ContainsFunc(f.Spaces, func(name string) bool { return !slices.Contains(d.of, name) }))
 }
 
 // deeds lists what whoever looks has to do.
@@ -42,6 +49,9 @@ func (q *request) deeds(r status.Report) (list []deed) {
 		for _, c := range (&marry.Pages{Registry: q.cfg.Marriage}).Calls(q.Request) {
 			list = append(list, deed{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
 		}
+	}
+	for _, c := range going.Calls(q.Request, r) {
+		list = append(list, deed{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, says: c.Says, of: c.Spaces})
 	}
 	for _, p := range r.Petitions {
 		if asks(p, q.Who.Account) {

@@ -72,6 +72,11 @@ func (q *request) news() news {
 		calm = status.Calm{Egg: status.DashedEgg, Text: r.Calm.Text}
 	}
 	deeds, told := q.matters(r)
+	if slices.ContainsFunc(deeds, func(d deed) bool {
+		return slices.Contains(d.of, q.Who.Name) && calm.LeadsTo(status.Fault{Code: d.says})
+	}) {
+		calm.Do = status.DoNothing // the note below it has the button
+	}
 	grave := r.Grave(slices.DeleteFunc(told, calm.LeadsTo))
 	if len(grave) > 0 { // one note for all: the circle's page has each with its help
 		d := deed{Key: "faults", Head: grave[0].What, Text: grave[0].Lost, Path: status.FaultsPath, Button: q.Say("home.do.help")}
@@ -84,6 +89,9 @@ func (q *request) news() news {
 }
 
 func (q *request) homePage() error {
+	if r, ok := q.report(); ok && q.cfg.Copies != nil && !q.isOut() {
+		q.going.Read(q.Request, r)
+	}
 	body := homeBody{q.news(), q.things(pageWaits)}
 	return q.Show("home", page.Page{Title: q.Say("nav.home"), Tab: "home", Body: body, Live: true, Wide: true, Style: "home.css"})
 }

@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/status"
+	"redhen/appliance/web/going"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -73,7 +74,7 @@ func (q *request) showBox(f *page.Form) error {
 			if f.Failed() && !body.Naming { // as it was ticked
 				refused = !slices.Contains(q.R.Form["hold"], a.Name)
 			}
-			body.People = append(body.People, hosted{a.Name, names[a.ID], refused, q.warning(r, a.Name)})
+			body.People = append(body.People, hosted{a.Name, names[a.ID], refused, cmp.Or(going.Beside(q.Request, r, a.ID), q.warning(r, a.Name))})
 		}
 	}
 	b := r.BoxOf(q.cfg.Box)
@@ -142,7 +143,7 @@ func (q *request) wished() page.Note {
 		return slices.Contains(s.Unwilling, r.House)
 	}
 	for _, f := range r.Faults {
-		if last := f.Code == status.CodeLastCopy; (last || f.Code == status.CodeRefused) && slices.ContainsFunc(f.Spaces, refusedHere) {
+		if last := f.Code == status.CodeLastCopy || f.Code == status.CodeLastNotice; (last || f.Code == status.CodeRefused || f.Code == status.CodeNotice) && slices.ContainsFunc(f.Spaces, refusedHere) {
 			n.Bad, n.Lines = n.Bad || last, append(n.Lines, f.What+" "+f.Lost)
 		}
 	}

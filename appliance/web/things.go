@@ -110,6 +110,9 @@ func (q *request) noThings(why error) things {
 	if errors.Is(why, context.DeadlineExceeded) {
 		return things{Wait: q.Say("home.coming")}
 	}
+	if errors.Is(why, space.ErrLost) {
+		return things{Wait: q.Say("going.home")}
+	}
 	return things{Wait: q.Say("home.away")}
 }
 

@@ -38,6 +38,7 @@ import (
 	"redhen/appliance/web/files"
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/gift"
+	"redhen/appliance/web/going"
 	"redhen/appliance/web/lately"
 	"redhen/appliance/web/links"
 	"redhen/appliance/web/lost"
@@ -237,6 +238,8 @@ type Config struct {
 	Names func() []string
 	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
 	Image func(*words.Words) string
+	// Copies notes that a notice was read, and has lost spaces begin anew; nil: neither happens here.
+	Copies going.Node
 	// Found are the disks that a fresh box may go on with; nil: there can be none.
 	Found FoundDisks
 	// Wifi is the radio of the box; nil: somebody else looks after it.
@@ -320,6 +323,7 @@ type Server struct {
 	files   *files.Pages
 	gallery *gallery.Pages
 	albums  *albums.Pages // may be nil
+	going   *going.Pages
 	connect *connect.Pages
 	parting *webparting.Pages // nil without Partings
 	shorts  *shorts
@@ -344,6 +348,7 @@ func New(cfg Config) (*Server, error) {
 		s.gallery.Albums, s.gallery.Talk = cfg.Albums, album.NewTalk(*cfg.Albums, cfg.Ran)
 		s.albums = albums.New(s.gallery, cfg.Ran)
 	}
+	s.going = &going.Pages{Node: cfg.Copies, Status: cfg.Status, Files: s.files}
 	s.connect = &connect.Pages{
 		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
 		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
@@ -362,7 +367,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -472,6 +477,9 @@ func (s *Server) routes() {
 	}
 	if s.cfg.Marriage != nil {
 		s.mount((&marry.Pages{Registry: s.cfg.Marriage}).Routes())
+	}
+	if s.cfg.Copies != nil {
+		s.mount(s.going.Routes())
 	}
 	if s.cfg.Naming != nil {
 		s.mount((&naming.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())

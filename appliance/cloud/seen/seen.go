@@ -72,14 +72,18 @@ func Begin(w http.ResponseWriter, r *http.Request, who ident.AccountID, s Space)
 	return v
 }
 
-// Admit returns nil when a list that is read from now on may be the answer, else space.ErrBehind.
+// Admit returns nil when a list that is read from now on may be the answer, else space.ErrBehind or space.ErrLost.
 func (v *Visit) Admit(ask Ask) error {
 	ctx, end := context.WithTimeout(v.ctx, patience)
 	defer end()
 	if err := v.admitAlbums(ctx); err != nil {
 		return err
 	}
-	together := v.space.Barrier(ctx) == nil
+	err := v.space.Barrier(ctx)
+	if errors.Is(err, space.ErrLost) {
+		return err
+	}
+	together := err == nil
 	v.compare()
 	switch held := len(v.unheld) == 0; {
 	case !together && (!held || !v.state.sure):
