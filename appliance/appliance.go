@@ -39,6 +39,7 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
+	"redhen/appliance/torch"
 	"redhen/appliance/update"
 	"redhen/appliance/web"
 	"redhen/images/layout"
@@ -92,6 +93,9 @@ type Config struct {
 
 	LookForUpdates time.Duration // between two looks at what friends have; 0 = ten minutes
 
+	HeirWaits time.Duration // the running time of an inheritance; 0 = 30 days
+	Cost      account.Cost  // of new passwords; zero = what a small board can bear
+
 	// What a machine gives, for tests that give it themselves.
 	Machine  fs.FS                                               // /sys and /proc, rooted at /; nil = the machine's
 	Room     func() (int64, error)                               // the bytes that are free for chunks; nil = those on the disk of Dir
@@ -144,6 +148,7 @@ type Appliance struct {
 	accounts *account.Accounts
 	logouts  *logout.Book
 	circle   *circle.Circle
+	torch    *torch.Torch // nil at a keyless box
 	home     *home.Home
 	reminder *reminder.Reminder
 	marriage *marriage.Registry
@@ -332,11 +337,11 @@ func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 }
 
 func (a *Appliance) openPeople() (err error) {
-	hasher := account.NewHasher(account.Cost{})
+	hasher := account.NewHasher(a.cfg.Cost)
 	a.logouts = logout.Open(logout.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
 		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins),
-		Date: a.node.Date, Logger: a.log,
+		Seen: a.alive, Date: a.node.Date, Logger: a.log,
 	})
 	if err != nil {
 		return err
@@ -349,6 +354,7 @@ func (a *Appliance) openPeople() (err error) {
 	if err != nil {
 		return err
 	}
+	a.openTorch()
 	a.openCard()
 	if !a.keyless {
 		a.useRelays()
@@ -480,6 +486,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("stick", a.readSticks(inner)) })
 	group.Go(func() error { return ended("panel", a.showPanel(ctx)) })
 	group.Go(func() error { return ended("log-outs", a.logouts.Run(inner)) })
+	group.Go(func() error { return ended("keepers", a.torch.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("partings", a.partings.Run(ctx)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })

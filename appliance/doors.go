@@ -67,7 +67,7 @@ func (a *Appliance) openDoors() (err error) {
 		Spaces: a.spaces(), Trash: a.trash(), Albums: new(a.Albums()), Tongues: a.tongues, Claim: web.NewRule("", a.withoutCode(), nil).Or(a.opens),
 		Proof: web.NewRule("", 0, nil).Or(a.opens), Start: a.start, Names: a.hostNames, Now: a.now, Ran: time.Now, Logger: a.log,
 		Near: func() []ident.BoxID { return near(a.host.Links(), lan.Here()) }, Returns: a.home, Care: a.care(), Naming: a, Image: a.image, Alarm: a.alarm,
-		Partings: a.partings,
+		Partings: a.partings, Torch: a.torch,
 	}
 	if a.keyless {
 		cfg.OnlyShows = a.Stuck
@@ -307,7 +307,7 @@ func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door htt
 // localDoor is for programs on this machine that may open the socket.
 func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
-		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a, Partings: a.partings,
+		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a, Partings: a.partings, Torch: a.torch,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
 		Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
 	}

@@ -106,6 +106,7 @@ func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
 	if a.tooOld {
 		s.State, light = w.Say("stuck.screen", "head", w.Say("old.waits.head")), panel.Trouble
 	}
+	a.keeperOnScreen(w, &s)
 	if len(box.Start.Words) > 0 {
 		s.State += " " + w.Say("screen.words")
 	}

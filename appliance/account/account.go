@@ -88,6 +88,9 @@ type Config struct {
 	Logouts *logout.Book
 	// KnownFile keeps the addresses at which people logged in; empty: none does.
 	KnownFile string
+	// Seen hears that a person has shown themselves: by a log-in, or by their password for something
+	// that they sign. A program that sends a password by itself is no person. nil: nobody listens.
+	Seen func(ident.AccountID)
 	// Date is the time by which sessions and codes end, which other boxes share; nil means Now.
 	Date func() time.Time
 	// Now is the clock; nil means time.Now.
@@ -120,6 +123,9 @@ func New(cfg Config) (*Accounts, error) {
 	}
 	if cfg.Date == nil {
 		cfg.Date = cfg.Now
+	}
+	if cfg.Seen == nil {
+		cfg.Seen = func(ident.AccountID) {}
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

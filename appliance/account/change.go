@@ -133,5 +133,8 @@ func (a *Accounts) checkID(ctx context.Context, id ident.AccountID, password str
 	if err != nil {
 		return directory.Account{}, err
 	}
-	return a.check(ctx, person.Name, password)
+	if person, err = a.check(ctx, person.Name, password); err == nil {
+		a.cfg.Seen(id)
+	}
+	return person, err
 }

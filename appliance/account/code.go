@@ -27,6 +27,8 @@ var (
 	ErrCodeUsed = errors.New("account: the code was used")
 	// ErrCodeEarly says that this box has not yet heard of the password for which the code was made.
 	ErrCodeEarly = errors.New("account: the code is newer than what this box knows")
+	// ErrCodeMaker says that whoever had a code to a new password made may help no more; see MayHelp.
+	ErrCodeMaker = errors.New("account: the maker of the code has no say")
 	// ErrCodeStranger says that no box of this circle made the code.
 	ErrCodeStranger = errors.New("account: the code was not made in this circle")
 )
@@ -113,10 +115,11 @@ func (a *Accounts) OpenCode(text string) (Code, error) {
 	}
 	var boxes []roster.Box
 	c := Code{Purpose: b.Purpose, By: accountID(b.By), Until: time.Unix(int64(b.Until), 0)}
-	known := false
+	known, mayHelp := false, false
 	err = a.look(func(v directory.View) {
 		boxes = v.Roster().Members()
 		c.Person, known = v.Account(accountID(b.Account))
+		mayHelp = MayHelp(v, c.By, c.Person.ID)
 	})
 	if err != nil {
 		return Code{}, err
@@ -132,6 +135,8 @@ func (a *Accounts) OpenCode(text string) (Code, error) {
 		return c, ErrCodeEarly
 	case c.Person.Removed || b.Epoch < epoch || a.codes.has(text):
 		return c, ErrCodeUsed
+	case c.Purpose == ToReset && !mayHelp:
+		return c, ErrCodeMaker
 	}
 	return c, nil
 }

@@ -59,6 +59,7 @@ type claims struct {
 
 // begin signs the first token of a new session.
 func (a *Accounts) begin(person directory.Account) (string, Session) {
+	a.cfg.Seen(person.ID)
 	return a.issue(person, "", a.newNumber(person.ID))
 }
 
@@ -114,6 +115,7 @@ func decodeSigned(purpose, token string) (c claims, err error) {
 // Issue gives a session to an account whose person proved otherwise who they are,
 // such as by presence at the box.
 func (a *Accounts) Issue(id ident.AccountID) (string, Session, error) {
+	a.cfg.Seen(id)
 	return a.issueAt(id, "", a.newNumber(id))
 }
 

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
+	"redhen/appliance/torch"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -48,6 +49,7 @@ type Config struct {
 	Circle   *circle.Circle
 	Home     Home
 	Partings *parting.Partings
+	Torch    *torch.Torch // nil: boxes get no other keepers here
 	Status   Status
 	Spaces   Spaces
 	Care     Care
@@ -99,6 +101,7 @@ func New(cfg Config) http.Handler {
 	handle("PUT /v1/drill/consent", s.consent)
 	handle("PUT /v1/strangers", s.setStrangers)
 	s.nameRoutes(handle)
+	s.keeperRoutes(handle)
 	s.marriageRoutes(handle)
 	s.partRoutes(handle)
 	handle("PUT /v1/names", s.rename)

@@ -44,6 +44,8 @@ type Config struct {
 	Pages        bool           // the boxes have theirs, for a Browser
 	Mail         alarm.Send     // takes the letters of all boxes; needed where a circle has a mail server
 	AlarmHour    time.Duration  // see alarm.Config
+
+	Equip func(*Box, *appliance.Config) // changes more at each start; nil: nothing
 }
 
 // World is a simulated internet and the boxes on it.
@@ -123,14 +125,18 @@ func (b *Box) Start() {
 	b.w.T.Helper()
 	b.Spot.Cut(false)
 	b.door = newDoor()
-	a, err := appliance.Open(appliance.Config{
+	cfg := appliance.Config{
 		HTTP: map[bool]string{true: "localhost:80"}[b.w.cfg.Pages], Door: func(_, _ string) (net.Listener, error) { return b.door, nil },
 		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
 		Room: b.Room, NoticeHour: b.w.cfg.NoticeHour,
 		Machine: fstest.MapFS{}, // no temperature of the day changes a test
 		Socket:  func(string) (net.Listener, error) { return newSilence(), nil },
 		Logger:  slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-	})
+	}
+	if b.w.cfg.Equip != nil {
+		b.w.cfg.Equip(b, &cfg)
+	}
+	a, err := appliance.Open(cfg)
 	if err != nil {
 		b.w.T.Fatalf("open %s: %v", b.Name, err)
 	}

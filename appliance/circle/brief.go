@@ -15,6 +15,8 @@ type Lost struct {
 	Box   roster.Box
 	House string
 	Needs int // keepers who must say so
+	// Signers are those who could.
+	Signers Signers
 }
 
 // Lost finds a box that may be declared gone or, when stolen, as stolen, which it may be
@@ -32,6 +34,7 @@ func (c *Circle) Lost(box string, stolen bool) (l Lost, err error) {
 		l.Box, _ = v.Roster().Box(body.Box)
 		h, _ := v.Roster().House(l.Box.House)
 		l.House, l.Needs = h.Name, v.Roster().NeedsSignatures(body)
+		l.Signers = removers(v, body)
 		return nil
 	})
 	return l, err

@@ -99,7 +99,7 @@ func table() []row {
 		{raftnode.ErrNotLost, "not-lost", "That house answers: it is not lost.", "Wait a little if it has just gone dark; else there is nothing to do."},
 		{raftnode.ErrEnoughLeft, "enough-left", "Enough houses are left to decide together, so nobody has to decide alone.", "Say that the box is gone, with redhen gone."},
 		{ErrNotKeeper, "not-keeper", "That account has no say about this box.", "Ask another keeper, one who keeps a box of their own in this circle."},
-		{account.ErrNotKeeper, "not-keeper", "That account keeps no box, or its right to sign was lost with a forgotten password.", "Ask another keeper."},
+		{account.ErrNotKeeper, "not-keeper", "That account keeps no box, or cannot sign since a new password.", "Look at redhen keeper list: it tells who can, and the way back."},
 		{account.ErrWrong, "wrong-password", "That is not the password of that account.", "Try again with the right one."},
 		{account.ErrBusy, "busy", "Too many passwords are being checked just now.", "Try again in a minute."},
 		{account.ErrName, "bad-login", "A login name has 1 to 32 of a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit.", "Choose such a name."},

@@ -56,14 +56,14 @@ func (c *Circle) Uninvite(ctx context.Context, hash [32]byte, by ident.AccountID
 
 // HelpWithPassword sets the password of somebody who forgot theirs, by the code that a keeper
 // who knows them had made (see account.Code), and returns who it was. Everybody reads in the
-// diary that it happened. Whoever keeps a box loses with the old password the key to speak
-// about other boxes.
+// diary that it happened. Whoever keeps a box loses their word with the old password, until
+// they have asked for it at their box; see AskForWord.
 func (c *Circle) HelpWithPassword(ctx context.Context, code, password string) (directory.Account, error) {
 	put, with, err := c.cfg.Accounts.ResetByCode(ctx, code, password)
 	if err != nil {
 		return directory.Account{}, err
 	}
-	if _, err := c.command(ctx, directory.Command{PutAccount: &put}); err != nil {
+	if err := c.putPassword(ctx, put, password, with.By); err != nil {
 		return directory.Account{}, err
 	}
 	about := map[string]string{"name": put.Account.Name}

@@ -87,6 +87,7 @@ func (c *Circle) guide(login string) (g pair.Guide) {
 		}
 		slices.Sort(g.Keepers)
 		if a, ok := meant(v, login); ok {
+			a = v.WithKey(a)
 			g.Known = &pair.Known{ID: a.ID, Key: a.KeeperKey, Sealed: a.SealedKey}
 		}
 		return nil

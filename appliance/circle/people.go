@@ -120,11 +120,11 @@ func (c *Circle) SetPassword(ctx context.Context, login, old, password string) e
 	if err != nil {
 		return err
 	}
-	_, err = c.command(ctx, directory.Command{PutAccount: &put})
-	return err
+	return c.putPassword(ctx, put, password, acc.ID)
 }
 
-// ResetPassword sets a password without the old one: by presence at this box.
+// ResetPassword sets a password without the old one: by presence at this box. Its own
+// keeper asks for their word in the same go.
 func (c *Circle) ResetPassword(ctx context.Context, login, password string) error {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -134,10 +134,12 @@ func (c *Circle) ResetPassword(ctx context.Context, login, password string) erro
 	if err != nil {
 		return err
 	}
-	if _, err = c.command(ctx, directory.Command{PutAccount: &put}); err != nil {
+	if err := c.putPassword(ctx, put, password, ""); err != nil {
 		return err
 	}
-	return c.tellReset(ctx, acc)
+	err = c.tellReset(ctx, acc)
+	c.askAtOnce(ctx, acc.ID, password)
+	return err
 }
 
 // tellReset has the diary say at every box that a password was set without the old

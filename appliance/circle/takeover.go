@@ -38,7 +38,7 @@ func (e *OtherBoxError) words() Words {
 
 // TakeOver has the circle go on from this box without houses that are lost for good,
 // when so many are lost that it can decide nothing any more. The keeper is that of
-// this box; houses are named in full, as a person types them to confirm.
+// this box, or one who signs Instead; houses are named in full, as a person types them to confirm.
 func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password string) error {
 	if c.Out() {
 		return ErrOut
@@ -72,12 +72,12 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 }
 
 // boxesOf returns the active boxes of the houses, ascending; the account must be the
-// keeper of this box, which stands elsewhere.
+// keeper of this box, which stands elsewhere, or one who signs Instead.
 func (c *Circle) boxesOf(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
 	err = c.look(func(v directory.View) error {
 		r := v.Roster()
 		here, _ := r.Box(c.cfg.Key.BoxID())
-		if here.Keeper != keeper {
+		if others, _ := instead(v, here.ID); here.Keeper != keeper && !others.Can(keeper) {
 			return ErrNotKeeper
 		}
 		for _, name := range houses {
@@ -100,6 +100,12 @@ func (c *Circle) boxesOf(houses []string, keeper ident.AccountID) (boxes []ident
 func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.Key) (roster.Change, error) {
 	body := roster.TakeoverBody{
 		Circle: r.Circle(), Box: c.cfg.Key.BoxID(), Era: r.Era() + 1, Head: r.Head(), Time: c.cfg.Now().UnixMilli(),
+	}
+	here, _ := r.Box(body.Box)
+	for _, b := range r.Members() {
+		if b.Keeper != here.Keeper && b.KeeperKey.Equal(keeper.Public()) {
+			body.Instead = b.Keeper
+		}
 	}
 	for _, id := range lost {
 		if b, ok := r.Box(id); ok && r.Active(id) {

@@ -56,6 +56,7 @@ func fates() []fate {
 	return []fate{
 		{account.ErrCodeText, http.StatusNotFound, "code.part"},
 		{account.ErrCodeStranger, http.StatusNotFound, "code.stranger"},
+		{account.ErrCodeMaker, http.StatusForbidden, "code.maker"},
 		{account.ErrCodeEarly, http.StatusServiceUnavailable, "code.early"},
 		{account.ErrCodeLate, http.StatusGone, "code.late"},
 		{account.ErrCodeUsed, http.StatusGone, "code.used"},

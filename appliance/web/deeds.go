@@ -61,6 +61,7 @@ func (q *request) deeds(r status.Report) (list []deed) {
 	if d, ok := q.mailTrouble(); ok {
 		list = append(list, d)
 	}
+	list = append(list, q.keeperDeeds()...)
 	if d, ok := q.burnt(r); ok {
 		list = append(list, d)
 	}
@@ -105,7 +106,11 @@ func (q *request) secondWord(p status.Petition) deed {
 	if p.Stolen {
 		head, said = "deed.stolen", "deed.stolen.said"
 	}
-	text := q.Say(said, "by", q.Words.List(p.By), "since", q.When(p.Since)) + " " + q.Say("deed.needs", "n", p.Needs)
+	needs := q.Say("deed.needs", "n", p.Needs)
+	if q.wordless() {
+		needs = q.Say("signs.not-you", "n", p.Needs)
+	}
+	text := q.Say(said, "by", q.Words.List(p.By), "since", q.When(p.Since)) + " " + needs
 	return deed{Key: head + " " + string(p.ID), Head: words.Capital(q.Say(head, "place", place)), Text: text,
 		Path: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), Button: q.Say("deed.answer"), says: status.CodePetition}
 }

@@ -54,6 +54,9 @@ type helpBody struct {
 	Called      string // Name, and what tells them from others of that name
 	Keeps       bool   // that person keeps a box
 	Others      bool   // another keeper can say that boxes are gone
+	Returns     bool   // a word comes back in this circle
+	Two         bool   // it has no third keeper
+	Wordless    bool   // whoever looks cannot help that person
 }
 
 // helped finds the person that a keeper helps: somebody else.
@@ -76,7 +79,8 @@ func (q *request) showAbout(name string, f *page.Form) error {
 		q.Redirect("/circle")
 		return nil
 	}
-	body := helpBody{page.FullName(acc), acc.Name, q.called(acc), q.keeps(acc.ID), q.othersCanSay(acc.ID)}
+	now, returns := q.keepersNow()
+	body := helpBody{page.FullName(acc), acc.Name, q.called(acc), q.keeps(acc.ID), q.othersCanSay(acc.ID), returns, len(now.Keepers) == 2, !q.mayHelp(acc.ID)}
 	return q.Show(name, page.Page{Title: q.Say(name+".title", "name", body.Called), Tab: "circle", Form: f, Body: body})
 }
 
@@ -110,7 +114,7 @@ func (q *request) help() error {
 		return err
 	}
 	acc, ok := q.helped()
-	if !q.IsKeeper() || !ok || !f.Needs("password") {
+	if !q.IsKeeper() || !ok || !q.mayHelp(acc.ID) || !f.Needs("password") {
 		return q.showHelp(f)
 	}
 	if err := q.stillHere(f); err != nil {
@@ -143,6 +147,7 @@ type resetBody struct {
 	page.ThisBox
 	Code, Name, Login string
 	Keeps, Others     bool   // as in helpBody
+	Returns           bool   // the same
 	Else              string // who is logged in here
 }
 
@@ -155,6 +160,7 @@ func (q *request) showReset(f *page.Form) error {
 	}
 	body := resetBody{ThisBox: q.ThisBox(), Code: q.R.PathValue("code"), Name: page.FullName(c.Person), Login: c.Person.Name,
 		Keeps: q.keeps(c.Person.ID), Others: q.othersCanSay(c.Person.ID), Else: q.somebodyElse(c.Person.ID)}
+	_, body.Returns = q.keepersNow()
 	return q.Show("reset", page.Page{Title: q.Say("reset.title"), Form: f, Body: body})
 }
 

@@ -64,6 +64,7 @@ func (s *Server) open(pattern string, fn handler) {
 func (s *Server) known(q *page.Request) (ok bool) {
 	if q.Who, ok = s.session(q); ok {
 		q.Speak(s.cfg.Tongues.Of(q.R.Context(), q.Who.Account))
+		s.seen(q)
 	}
 	return ok
 }

@@ -20,6 +20,7 @@ import (
 // boxBody is the page of a keeper's own box.
 type boxBody struct {
 	page.ThisBox
+	Calls       []deed // about who keeps it
 	Used, Given string // Given is in gigabytes, empty for no limit
 	Known       bool
 	Use         string // how what is given is used
@@ -53,7 +54,7 @@ func (q *request) showBox(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body := boxBody{ThisBox: q.ThisBox(), Wifi: q.cfg.Wifi != nil, Naming: q.R.URL.Path == "/box/names"}
+	body := boxBody{ThisBox: q.ThisBox(), Calls: q.keeperDeeds(), Wifi: q.cfg.Wifi != nil, Naming: q.R.URL.Path == "/box/names"}
 	if body.Box != body.House {
 		body.OwnName = body.Box
 	}

@@ -28,6 +28,7 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
+	"redhen/appliance/torch"
 	"redhen/appliance/trash"
 	"redhen/appliance/upload"
 	"redhen/appliance/web/agenda"
@@ -39,6 +40,7 @@ import (
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/gift"
 	"redhen/appliance/web/going"
+	"redhen/appliance/web/keepers"
 	"redhen/appliance/web/lately"
 	"redhen/appliance/web/links"
 	"redhen/appliance/web/lost"
@@ -228,6 +230,8 @@ type Config struct {
 	Partings *parting.Partings
 	// Proof guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
 	Proof Claim
+	// Torch gives boxes other keepers; nil: there are no pages for that.
+	Torch *torch.Torch
 	// OnlyShows says why the box does nothing but show its files; nil: it does all.
 	OnlyShows func() stuck.Reason
 	// Start is what the card asks for; nil: there is no card.
@@ -326,6 +330,7 @@ type Server struct {
 	going   *going.Pages
 	connect *connect.Pages
 	parting *webparting.Pages // nil without Partings
+	keepers *keepers.Pages    // nil without a Torch
 	shorts  *shorts
 	guesses *guesses
 
@@ -367,7 +372,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, keepers.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -467,6 +472,7 @@ func (s *Server) routes() {
 	s.member("POST /box", deciding((*request).wishes))
 	s.member("POST /box/names", deciding((*request).rename))
 	s.mount((&lost.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
+	s.mountKeepers()
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	s.mountLinks()
 	if s.cfg.Bring.Porter != nil {

@@ -86,7 +86,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 			return a.done("The password of %s is changed, and all its sessions have ended.", args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&reset, "reset", false, "without the old one; a keeper then loses the right to sign")
+	cmd.Flags().BoolVar(&reset, "reset", false, "without the old one; a keeper then cannot sign until another has confirmed it (see redhen keeper)")
 	return cmd
 }
 

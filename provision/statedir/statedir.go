@@ -24,6 +24,7 @@ const (
 	Visitors   = "visitors"
 	Wish       = "wished-name"
 	Told       = "told"
+	Torch      = "torch"
 	Running    = "running"
 	Scrub      = "scrub"
 	Seed       = "seed.toml"

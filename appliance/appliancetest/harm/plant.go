@@ -50,6 +50,7 @@ func leftovers() map[string]leftover {
 		"loss":          {from: "state", name: "{shard}" + statedir.DotLoss, text: "946684800000\n/a file"},
 		"facts":         {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotFacts), text: "of a space that is gone"},
 		"prints":        {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotPrints), text: "of a space that is gone"},
+		"torch":         {text: record()},
 		"logins":        {text: record()},
 		"logouts":       {text: record()},
 		"way":           {text: record(70, 1)},

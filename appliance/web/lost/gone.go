@@ -23,6 +23,9 @@ type goneBody struct {
 	MayPart bool
 	// Said is what other keepers said already; empty: nobody did.
 	Said string
+	// Signs is who signs. Can: whoever looks does; Lacks: they would, with their word.
+	Signs      string
+	Can, Lacks bool
 }
 
 // lost finds the box that the address names; false when it never was a member, or is this one.
@@ -51,6 +54,8 @@ func (p *Pages) lost(q *page.Request) (body goneBody, r status.Report, ok bool, 
 		}
 		body.Said, body.Needs = q.Say(key, "by", q.Words.List(pet.By), "since", q.When(pet.Since)), pet.Needs
 	}
+	me := q.Who.Account
+	body.Signs, body.Can, body.Lacks = found.Signers.Say(q.Words, me, body.Needs), found.Signers.Can(me), found.Signers.Lacks(me)
 	for _, b := range q.Circle.Roster().Members() {
 		if b.ID != found.Box.ID {
 			body.Others = append(body.Others, b.Name)

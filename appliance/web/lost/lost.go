@@ -31,6 +31,8 @@ type Losses interface {
 	Stolen(ctx context.Context, box, replacement, keeper, password string) (more int, err error)
 	// TakeOver has the circle go on from this box without houses.
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
+	// Instead returns who signs that for the keeper of this box, if that one has lost their word.
+	Instead() (s circle.Signers, needed bool)
 	// KeeperKey opens a keeper's key, with which they sign.
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }

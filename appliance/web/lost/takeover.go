@@ -18,7 +18,8 @@ const takeOverFor = 30 * time.Second
 // takeoverBody asks which houses are lost for good.
 type takeoverBody struct {
 	page.ThisBox
-	Dark []darkHouse
+	Dark    []darkHouse
+	Instead bool // whoever looks signs for the keeper of this box
 }
 
 // darkHouse is a house that is not in reach, with the field for its name.
@@ -44,10 +45,24 @@ func (p *Pages) dark(q *page.Request, f *page.Form) (list []darkHouse, err error
 	return list, nil
 }
 
+// mayTakeOver reports whether whoever looks can sign a takeover here, or else tells who can.
+func (p *Pages) mayTakeOver(q *page.Request) (whom page.Message, ok bool) {
+	whom = page.Message{Title: q.Say("takeover.ask"), Text: q.Say("takeover.ask.text", "house", q.ThisBox().House), Link: "/circle", LinkText: q.Say("back.circle")}
+	others, needed := p.Losses.Instead()
+	switch {
+	case !needed:
+		return whom, q.KeepsThis()
+	case len(others.All) == 0:
+		whom.Title, whom.Text = q.Say("signs.instead.nobody.head"), q.Say("signs.instead.nobody")
+	default:
+		whom.Title, whom.Text = q.Say("signs.instead.head"), q.Say("signs.instead.ask", "names", q.Words.List(others.Names(true)))
+	}
+	return whom, others.Can(q.Who.Account)
+}
+
 func (p *Pages) showTakeover(q *page.Request, f *page.Form) error {
-	if !q.KeepsThis() {
-		return q.Show("message", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Body: page.Message{
-			Title: q.Say("takeover.ask"), Text: q.Say("takeover.ask.text", "house", q.ThisBox().House), Link: "/circle", LinkText: q.Say("back.circle")}})
+	if whom, ok := p.mayTakeOver(q); !ok {
+		return q.Show("message", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Body: whom})
 	}
 	dark, err := p.dark(q, f)
 	if err != nil {
@@ -57,7 +72,7 @@ func (p *Pages) showTakeover(q *page.Request, f *page.Form) error {
 		q.Tell("/circle", page.Note{Text: q.Say("takeover.none")})
 		return nil
 	}
-	return q.Show("takeover", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Form: f, Body: takeoverBody{q.ThisBox(), dark}})
+	return q.Show("takeover", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Form: f, Body: takeoverBody{q.ThisBox(), dark, !q.KeepsThis()}})
 }
 
 // takeover goes on without the houses whose names were typed.
@@ -67,7 +82,7 @@ func (p *Pages) takeover(q *page.Request) error {
 		return err
 	}
 	again := func(f *page.Form) error { return p.showTakeover(q, f) }
-	if !q.KeepsThis() {
+	if _, ok := p.mayTakeOver(q); !ok {
 		return again(f)
 	}
 	dark, err := p.dark(q, f)

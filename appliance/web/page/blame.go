@@ -78,7 +78,7 @@ func Blame(w *words.Words, err error) (field, text string, ok bool) {
 		{circle.ErrNoBox, "", "error.no-box"},
 		{circle.ErrConfirm, "confirm", "error.confirm"},
 		{circle.ErrNotKeeper, "", "error.not-keeper"},
-		{account.ErrNotKeeper, "", "error.not-keeper"},
+		{account.ErrNotKeeper, "", "error.no-word"},
 		{raftnode.ErrApart, "", "error.apart"},
 		{raftnode.ErrLate, "", "error.late"},
 		{context.DeadlineExceeded, "", "error.late"},

@@ -1,0 +1,123 @@
+package keepers
+
+import (
+	"slices"
+
+	"redhen/appliance/torch"
+	"redhen/appliance/web/page"
+)
+
+// wordBody tells a keeper how their word comes back.
+type wordBody struct {
+	Next     string // the one thing to do
+	Then     string // who confirms it afterwards
+	Login    string
+	Form     bool   // it can be done here
+	Code     bool   // with the code of the box
+	SetAgain bool   // the way is a password that is set at the box
+	Other    string // heads that way where it is only another one
+	Matter   string // what waits
+	Several  bool   // the circle has other keepers
+}
+
+// next is the one thing that a keeper has to do for their word.
+func next(q *page.Request, s torch.State, k torch.Keeper) string {
+	w := k.Word
+	own := slices.DeleteFunc(slices.Clone(k.Boxes), func(b torch.Box) bool { return b.Gift })
+	about := []any{"place", torch.Places(q.Words, own), "helper", w.Helper.Name, "n", len(w.Witnesses), "names", torch.Names(q.Words, w.Witnesses)}
+	switch {
+	case w.Step == torch.Update:
+		return q.Say("torch.next.update") + " " + s.Old(q.Words)
+	case w.Step == torch.SetAgain && w.Helper.ID != "":
+		return q.Say("torch.next.helped", about...)
+	case w.Step == torch.SetAgain:
+		return q.Say("torch.next.unknown", about...)
+	case w.Step == torch.Waits && w.Wordless:
+		return q.Say("torch.waits.wordless")
+	case w.Step == torch.Waits:
+		return q.Say("torch.next.waits", about...)
+	case !isHere(q, s):
+		return q.Say("torch.next.go", about...)
+	case w.Step == torch.Ask:
+		return q.Say("torch.next.ask")
+	}
+	return q.Say("torch.next.code")
+}
+
+func isHere(q *page.Request, s torch.State) bool {
+	here, ok := s.Box(q.Box)
+	return ok && here.Keeper.ID == q.Who.Account
+}
+
+func wordCall(q *page.Request, s torch.State, k torch.Keeper) Call {
+	c := Call{Key: "word " + string(k.Word.Step), Head: q.Say("torch.word.head"), Text: next(q, s, k), Path: "/keepers/word", Button: q.Say("torch.word")}
+	if k.Word.Step == torch.Waits || k.Word.Step == torch.Update {
+		c.Button = q.Say("torch.look")
+	}
+	return c
+}
+
+func (p *Pages) showWord(q *page.Request, f *page.Form) error {
+	s, err := p.Torch.Look()
+	if err != nil {
+		return err
+	}
+	k, keeps := s.Keeper(q.Who.Account)
+	w := k.Word
+	if !keeps || w.Step == torch.Counts {
+		q.Redirect("/keepers")
+		return nil
+	}
+	body := wordBody{Next: next(q, s, k), Login: k.Login, Code: w.Step == torch.AtTheBox, SetAgain: w.Step == torch.SetAgain, Several: len(s.Keepers) > 1}
+	asks := w.Step == torch.AtTheBox || w.Step == torch.Ask
+	body.Form = asks && isHere(q, s)
+	if asks && len(w.Witnesses) > 0 {
+		body.Then = q.Say("torch.word.then", "n", len(w.Witnesses), "names", torch.Names(q.Words, w.Witnesses))
+	}
+	switch {
+	case w.Step == torch.AtTheBox:
+		body.Other = q.Say("torch.word.blind")
+	case w.Step == torch.Waits && w.Helper.ID != "":
+		body.Other = q.Say("torch.word.nobody")
+	}
+	for _, m := range s.Matters {
+		if m.Kind == torch.Regain && m.To.ID == k.ID {
+			body.Matter = m.ID
+		}
+	}
+	return q.Show("keepers-word", page.Page{Title: q.Say("torch.word"), Tab: "me", Form: f, Body: body})
+}
+
+func (p *Pages) regain(q *page.Request) error {
+	f, err := q.Form()
+	if err != nil {
+		return err
+	}
+	s, err := p.Torch.Look()
+	if err != nil {
+		return err
+	}
+	k, _ := s.Keeper(q.Who.Account)
+	byCode := k.Word.Step == torch.AtTheBox && isHere(q, s)
+	if byCode {
+		f.Needs("code")
+	}
+	if f.Needs("password"); f.Failed() {
+		return p.showWord(q, f)
+	}
+	if byCode {
+		if err := p.Proof.Check(q.From(), f.Get("code")); err != nil {
+			return again(q, f, err, p.showWord)
+		}
+	}
+	more, err := p.Torch.Regain(q.R.Context(), q.Who.Account, f.Get("password"), byCode)
+	switch {
+	case err != nil:
+		return again(q, f, err, p.showWord)
+	case more > 0:
+		q.Tell("/keepers/word", page.Note{Text: q.Say("torch.signed")})
+	default:
+		q.Tell("/keepers", page.Note{Text: q.Say("torch.no.counts")})
+	}
+	return nil
+}
