@@ -188,6 +188,20 @@ func (c *circle) until(what string, wanted func() bool) {
 // page has the keeper of a box open a page there, or send it a form.
 func (c *circle) page(i int, path string, form url.Values) string {
 	c.t.Helper()
+	said, err := c.browse(i, path, form)
+	must(c.t, err)
+	return said
+}
+
+// tries is page for a form that may be refused.
+func (c *circle) tries(i int, path string, form url.Values) string {
+	c.t.Helper()
+	said, _ := c.browse(i, path, form) // what it says is looked at
+	return said
+}
+
+func (c *circle) browse(i int, path string, form url.Values) (string, error) {
+	c.t.Helper()
 	jar, err := cookiejar.New(nil)
 	must(c.t, err)
 	browser, at := &http.Client{Jar: jar, Timeout: patience}, c.boxes[i].URL()
@@ -199,8 +213,7 @@ func (c *circle) page(i int, path string, form url.Values) string {
 	} else {
 		said, err = post(browser, at, path, form)
 	}
-	must(c.t, err)
-	return html.UnescapeString(said)
+	return html.UnescapeString(said), err
 }
 
 func (c *circle) has(said string, texts ...string) {
