@@ -88,6 +88,7 @@ func TestAlbums(t *testing.T) {
 		t.Run(program, func(t *testing.T) { c.syncAnAlbum(t, program) })
 	}
 	t.Run("webdav", c.albumByWebDAV)
+	t.Run("alone", c.albumAtAHouseAlone)
 	t.Run("a hundred", c.aHundredAlbums)
 }
 
@@ -210,6 +211,53 @@ func (c *circle) albumByWebDAV(t *testing.T) {
 	rclone("sync", "/remote.php/webdav", t.TempDir()) // makes her own files equal to none
 	if out := rclone("lsf", "/dav", "-R"); !strings.Contains(out, "Trip- Rome/one.txt\n") || !strings.Contains(out, "Trip- Rome/two.txt\n") || strings.Contains(out, "mia/own.txt") {
 		t.Errorf("rclone lists:\n%s", out)
+	}
+}
+
+// albumAtAHouseAlone has a house that cannot vouch for an album: the apps leave that as it is, and go on with the rest.
+func (c *circle) albumAtAHouseAlone(t *testing.T) {
+	c.host(t).shows("Snow")
+	const dir = "Snow (anna)"
+	laptops := []*laptop{c.laptop(t, "nextcloudcmd", 0, ""), c.laptop(t, "owncloudcmd", 0, "")}
+	laptops[0].write(dir+"/first.jpg", 1, 50_000)
+	for _, l := range laptops {
+		l.sync()
+		l.sync()
+		l.keepCookies() // started anew, it has no mark of the album
+		l.sync()
+	}
+	if code, text := c.app(t, 0, person, c.secret, "PUT", "/dav/Snow/second.jpg"); code != http.StatusCreated {
+		t.Fatal(code, text)
+	}
+	c.boxes[1].Stop()
+	c.boxes[2].Stop()
+	for i, l := range laptops {
+		own := fmt.Sprint("alone-", i)
+		l.write(own, 2, 100)
+		c.wait("her own file arrives", func(context.Context) error {
+			_, why := l.try()
+			if code, _ := c.app(t, 0, person, c.secret, "GET", "/dav/"+person+"/"+own); code != http.StatusOK {
+				return errors.Join(errors.New("not yet"), why)
+			}
+			return nil
+		})
+		if got := folder(t, l.path(dir)); !maps.Equal(got, map[string]sum{"/first.jpg": drawnSum(1, 50_000)}) {
+			t.Errorf("%s has of the album: %v", l.command[0], got)
+		}
+	}
+	c.start(1)
+	c.start(2)
+	for _, l := range laptops {
+		c.wait("the album goes on", func(context.Context) error {
+			asked, why := l.try()
+			if asked.count("PUT /remote.php/dav/files/"+person+"/"+dir)+asked.count("DELETE ") > 0 {
+				t.Errorf("%s: %q", l.command[0], asked)
+			}
+			if len(folder(t, l.path(dir))) != 2 {
+				return errors.Join(errors.New("not yet"), why)
+			}
+			return nil
+		})
 	}
 }
 
