@@ -107,5 +107,5 @@ func TestCaptionsAreKeptAndGooglesOwnFilesAreNoLoss(t *testing.T) {
 	if p.Left != 1 || !strings.Contains(p.LeftNames[0].Path, "Drive") || p.Partial() {
 		t.Errorf("left: %v; %+v", p.LeftNames, p.Tally)
 	}
-	says(t, h.all()[report].Bytes, "kept with the photo, but not shown yet")
+	says(t, h.all()[report].Bytes, "A caption stands below its photo")
 }

@@ -94,11 +94,26 @@ func TestBytesThatAreElsewhereComeAlong(t *testing.T) {
 		ada.has(ada.get("/albums/show?pick=/big.bin"), "In a new shared folder")
 		ada.has(ada.post("/albums/show", "title", "Plans", "listed", "yes", "pick", "/big.bin"), "“Plans” is made", "big.bin")
 		name := strings.TrimPrefix(ada.at, "/files/")
+		goesOnWithoutItsPage(t, ada, name)
 		at[i].Burn()
 		if at[(i+1)%4].browser("ada").get("/get/"+name+"/big.bin") != string(big) {
 			t.Error("it is not whole")
 		}
 	})
+}
+
+// goesOnWithoutItsPage puts in so many folders that the page does not wait for them.
+func goesOnWithoutItsPage(t *testing.T, ada *browser, name string) {
+	own, err := ada.Files(t.Context(), "ada")
+	for i := 0; i < 60 && err == nil; i++ {
+		_, err = own.ArriveFolder(t.Context(), fmt.Sprint("/Years/", 1900+i))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ada.has(ada.post("/albums/show", "pick", "/Years", "into", name), "the files are on their way")
+	ada.comesTo("/live/files/"+name+"/Years", "1959")
+	ada.lacks(ada.get("/albums"), "on their way")
 }
 
 // atHome is one box, with Ada, who keeps it, and Bert and Carl, who have none.

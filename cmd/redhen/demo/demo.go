@@ -234,14 +234,15 @@ func (d *demo) awaitSafe(ctx context.Context) error {
 	}
 }
 
-// writeSamples puts the sample files through WebDAV, as a file manager does.
+// writeSamples puts the sample files through WebDAV, as a file manager does, and shows some in an album.
 func (d *demo) writeSamples(ctx context.Context) error {
-	for _, s := range append(photos(time.Now()), samples()...) {
+	uploads := photos(time.Now())
+	for _, s := range slices.Concat(uploads, samples()) {
 		if err := d.dav(ctx, 0, s.method, s.path, s.body, nil); err != nil {
 			return err
 		}
 	}
-	return nil
+	return d.showAlbum(ctx, uploads)
 }
 
 // dav sends a request of the person to a box.
@@ -314,6 +315,7 @@ The keepers of the boxes (the first is %s) have the same password.
 
 To try:
   Put a file into one house and look for it in another.
+  Open the album under Files, Albums, and write a comment; a keeper sees it at any house.
   A file manager or rclone: %s/dav/%s/   (Windows wants this password: %s)
   Is everything safe?       %s status --state %s
   A fire at %s:      kill -9 %d, then go on at another house.

@@ -20,3 +20,11 @@ again();
 document.addEventListener("toggle", ({ target }) => {
   if (target.matches(".talk[open]")) target.lastElementChild.scrollTop = target.lastElementChild.scrollHeight;
 }, true);
+
+document.addEventListener("click", (event) => {
+  const talk = event.target.closest(".shut")?.closest(".talk");
+  if (!talk) return;
+  event.preventDefault();
+  talk.open = false;
+  talk.firstElementChild.focus();
+});
