@@ -220,3 +220,18 @@ func TestAPersonPastTheirRoom(t *testing.T) {
 		}
 	})
 }
+
+func TestNoRemovedFileGoesForAnotherPersonsRoom(t *testing.T) {
+	inKept(t, "a b", 2, func(w tight) {
+		b := w.c.Box("b")
+		album, err := b.NewSpace(w.ctx, "album")
+		w.must(err)
+		waitVoters(w.T, w.ctx, w.c, album, 2)
+		w.removes("old", noise(1, unit))
+		w.gives("a", 1, true)
+		if _, err := w.a.Node.Space(album).UploadFor(w.ctx, w.a.Account, bytes.NewReader(noise(2, unit)), unit); !errors.Is(err, ration.ErrGiven) {
+			w.Errorf("the keeper adds to a friend's album: %v", err)
+		}
+		w.left("old")
+	})
+}

@@ -29,6 +29,9 @@ func (rm *room) choose(ctx context.Context, author ident.AccountID, want need) (
 	if rm.circle.Level() < 2 {
 		return nil, ErrOldBox
 	}
+	if t, owner := rm.rations.terms(want.space); author != owner && rm.rations.ledger.Left(t, owner).By.ByWord() {
+		return nil, errNoRoom // what the author has removed may not count against that figure
+	}
 	if err := rm.clearing.Acquire(ctx, 1); err != nil { // what is free must not grow meanwhile
 		return nil, err
 	}

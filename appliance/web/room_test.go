@@ -46,3 +46,13 @@ func TestWhoRefusesHearsOfTheLastCopy(t *testing.T) {
 	body, _ = b.get("/box")
 	has(t, body, "Only Oak Street keeps these files.")
 }
+
+func TestAtLevelOneAFigureIsNotedAndTheRestWaits(t *testing.T) {
+	w, b := two(t)
+	b.post("/box", "hold", "ben", "given", "2", "confirm", "yes")
+	body, _ := b.post("/box/room")
+	has(t, body, "That waits until")
+	if wishes, err := w.BoxWishes(); err != nil || wishes.Given != 2e9 || wishes.GivenHolds {
+		t.Errorf("%+v, %v", wishes, err)
+	}
+}

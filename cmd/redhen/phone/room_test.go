@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ import (
 // megabytes is the size of the files with which friends fill a box.
 const megabytes = 6
 
-// saves puts a file of noise into a person's space by WebDAV, and returns the status.
+// saves puts a file of noise into a person's space by WebDAV, and returns in how many houses it is kept.
 func (h *house) saves(t *testing.T, login, password, name string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, h.URL()+"/dav/"+login+"/"+name, io.LimitReader(rand.Reader, megabytes*1e6))
@@ -32,7 +33,11 @@ func (h *house) saves(t *testing.T, login, password, name string) int {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	return answer.StatusCode
+	kept, err := strconv.Atoi(answer.Header.Get("Redhen-Kept"))
+	if err != nil {
+		t.Fatalf("%s saves %s: %s", login, name, answer.Status)
+	}
+	return kept
 }
 
 // joins has a box join by commands. Its keeper has Ben's password.
@@ -138,23 +143,20 @@ func TestTheHenEatsFirst(t *testing.T) {
 	p := newPhone(t, "Anna", "")
 	p.claims(mill)
 	oak.joins(t, mill, "Oak Street", "ben")
-	until(t, "both houses have Anna's files", func() bool { _, houses := oak.holds(t); return houses == 2 })
-	for i := range 240 / megabytes {
-		mill.saves(t, "anna", annas, fmt.Sprint("film", i))
+	until(t, "both houses decide", func() bool { r, _ := mill.Status(t.Context()); return r.Settled() })
+	for i := 0; mill.saves(t, "anna", annas, fmt.Sprint("film", i)) == 2; i++ {
 	}
 	p.open(mill.URL() + "/")
 	p.sees("Oak Street has no room for a copy")
 	p.look("home-no-room")
 
-	had, _ := oak.holds(t)
 	p.logsIn(oak, "ben", bens)
 	p.open(oak.URL() + "/files")
 	p.sees("Nothing is here yet")
 	p.sends(drawPictures(t, 3))
-	p.sees("3 files are here")
+	p.sees("3 files are here", "Kept in 2 houses")
 	p.look("files-hen")
-	if status := oak.saves(t, "ben", bens, "film"); status != http.StatusCreated {
-		t.Errorf("Ben's film: %d", status)
+	if kept := oak.saves(t, "ben", bens, "film"); kept != 2 {
+		t.Errorf("Ben's film is kept in %d houses", kept)
 	}
-	until(t, "Ben's film lies at his own box", func() bool { has, _ := oak.holds(t); return has >= had+megabytes*1e6 })
 }
