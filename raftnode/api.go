@@ -93,7 +93,7 @@ func (n *Node) Command(ctx context.Context, c directory.Command) (directory.Outc
 	return n.settler.Command(ctx, c)
 }
 
-// First returns the replicas that a new space should begin with.
+// First returns the replicas that a new space should begin with, or ErrNobodyWilling.
 func (n *Node) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
 	return n.planner.First(space, owner, copies)
 }

@@ -124,7 +124,7 @@ func (pl *planner) First(space ident.ShardID, owner ident.AccountID, copies int)
 		return nil
 	})
 	if err == nil && len(first) == 0 {
-		err = errors.New("no box may hold the new space")
+		err = ErrNobodyWilling
 	}
 	return first, err
 }

@@ -100,7 +100,7 @@ func (pl *planner) BeginAnew(ctx context.Context, space ident.ShardID) error {
 	}
 	first, err := pl.First(space, s.Owner, s.Copies)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNobodyWilling, err)
+		return err
 	}
 	anew := directory.BeginAnew{Space: space, If: p.Version, Box: first[0].Box, Replica: recovery.NewNumber(p.Next)}
 	switch out, err := pl.settler.Command(ctx, directory.Command{BeginAnew: &anew}); {

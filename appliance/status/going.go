@@ -19,6 +19,8 @@ type Going struct {
 	// left. Both are zero while no notice can run, since a box of the circle must be updated first.
 	Until time.Time `json:"until,omitzero"`
 	Days  int       `json:"days,omitempty"`
+	// Waits are the houses of those boxes, as far as they are known.
+	Waits []string `json:"waits,omitempty"`
 	// Read: the owner knows of it. Over: it stays only until another house has everything.
 	Read bool `json:"read,omitempty"`
 	Over bool `json:"over,omitempty"`
@@ -34,6 +36,8 @@ const safeHouses = 2
 func (g Going) When(w *words.Words) string {
 	key := "going.when"
 	switch {
+	case len(g.Waits) > 0:
+		return w.Say("going.when.waits", "n", len(g.Waits), "houses", w.List(g.Waits))
 	case g.Until.IsZero():
 		key = "going.when.old"
 	case g.Over:
@@ -92,6 +96,8 @@ func (t *tally) going(b BoxFacts, sf SpaceFacts) Going {
 	if n, runs := b.Notices[sf.Account]; runs {
 		const day = 24 * time.Hour
 		g.Until, g.Days, g.Read, g.Over = t.f.Now.Add(max(n.Left()-time.Hour, 0)), int((n.Left()+day-1)/day), n.Read != 0, n.Over()
+	} else {
+		g.Waits = t.housesWith(func(b BoxFacts) bool { return b.Behind })
 	}
 	return g
 }

@@ -123,6 +123,18 @@ func TestWhoGivesUpTheLastButOneIsWarned(t *testing.T) {
 	}
 }
 
+func TestAtLevelOneTheLastCopyStaysUntilABoxIsUpdated(t *testing.T) {
+	f := leftAt(refusedBy(1, 2, 3), 1)
+	f.Circle.Boxes[1].Behind = true
+	r := Build(f)
+	if told := r.ToldTo("ada", false); len(told) != 1 || !strings.Contains(told[0].What, "the box at Mill Lane is updated") || !strings.Contains(told[0].Lost, "the last copy stays") {
+		t.Errorf("ada reads %+v", told)
+	}
+	if line := r.Mine(nil, "ada", false); line.Egg != RedEgg || !strings.Contains(line.Text, "one house only") {
+		t.Errorf("her line: %+v", line)
+	}
+}
+
 // Each house lacks something else, and gets it.
 func TestWhatIsUnderWayIsNotMissing(t *testing.T) {
 	moved, slow := allOwe(), later(allOwe(), allOwe())

@@ -80,6 +80,7 @@ func Blame(w *words.Words, err error) (field, text string, ok bool) {
 		{circle.ErrNotKeeper, "", "error.not-keeper"},
 		{account.ErrNotKeeper, "", "error.no-word"},
 		{raftnode.ErrApart, "", "error.apart"},
+		{raftnode.ErrNobodyWilling, "", "error.nobody-willing"},
 		{raftnode.ErrLate, "", "error.late"},
 		{context.DeadlineExceeded, "", "error.late"},
 		{ErrCode, "code", "error.code"},
