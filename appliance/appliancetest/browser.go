@@ -114,7 +114,7 @@ func (d *door) dial(ctx context.Context, from netip.Addr) (net.Conn, error) {
 	near, far := net.Pipe()
 	select {
 	case d.lines <- caller{far, from}:
-		return near, nil
+		return buffered{near}, nil
 	case <-d.closed:
 		return nil, errOff
 	case <-ctx.Done():
@@ -150,4 +150,13 @@ type caller struct {
 // RemoteAddr implements net.Conn.
 func (c caller) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(c.from, 4711))
+}
+
+// buffered is a line that takes bytes as a socket does, also when the other end has answered early and left.
+type buffered struct{ net.Conn }
+
+// Write implements net.Conn. That the line has ended shows when it is read.
+func (b buffered) Write(p []byte) (int, error) {
+	b.Conn.Write(p)
+	return len(p), nil
 }
