@@ -179,6 +179,7 @@ func TestGuestsSendTheirPhotos(t *testing.T) {
 			}
 		}
 		theirs := strings.Replace(hers[0], "/photo/", "/get/", 1)
+		c.says(ada.Post(l.page), 422, "neither show nor take") // who stops the sending does not mean to show all
 		c.says(namesake.Get(theirs), 404)
 		c.says(ada.Post(l.page, "send", "on", "look", "on"), 200, "The link is changed.")
 		c.says(namesake.Get(theirs), 200)

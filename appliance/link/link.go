@@ -31,6 +31,8 @@ var (
 	ErrRests = errors.New("link: rests")
 	// ErrNoTime: it has an end, and this box does not know what time it is.
 	ErrNoTime = errors.New("link: the time is not known")
+	// ErrNothing: it would neither show nor take anything.
+	ErrNothing = errors.New("link: allows nothing")
 	// ErrApart: too few houses are in reach to make or change one.
 	ErrApart = fmt.Errorf("link: %w", space.ErrNeedsHouse)
 )

@@ -136,8 +136,9 @@ func (l *Links) Change(ctx context.Context, who ident.AccountID, hash Hash, t Te
 }
 
 func (l *Links) set(ctx context.Context, k *Link, t Terms) (err error) {
-	k.Send = t.Send && k.TakesGuests()
-	k.Look, k.Places = t.Look || !k.Send, t.Places
+	if k.Look, k.Send, k.Places = t.Look, t.Send && k.TakesGuests(), t.Places; !k.Look && !k.Send {
+		return ErrNothing
+	}
 	switch now, known := l.now(k.Created); {
 	case t.For == Forever:
 		k.Until = 0

@@ -26,7 +26,7 @@ func TestOfThreeHousesOneBurns(t *testing.T) {
 		if c.must(err); time.Until(time.UnixMilli(list[0].Until)).Round(time.Minute) != 30*24*time.Hour {
 			c.t.Errorf("it ends at %v", time.UnixMilli(list[0].Until))
 		}
-		c.must(c.oak.Links().Change(c.t.Context(), c.ada, list[0].Hash, link.Terms{For: time.Minute}, false))
+		c.must(c.oak.Links().Change(c.t.Context(), c.ada, list[0].Hash, link.Terms{Look: true, For: time.Minute}, false))
 
 		c.oak.Burn()
 		c.opens(lasting, c.mill, c.hill)
@@ -131,7 +131,7 @@ func TestABoxDoesNotKnowTheTime(t *testing.T) {
 			c.Until("it opens", time.Minute, func() bool { return oak.Browser().Get(lasting.at).Status == 200 })
 			c.rests(ending, oak, noTime)
 			if clock.IsZero() {
-				c.says(oak.LoggedIn("ada").Post("/links/new", "space", album), 422, noTime)
+				c.says(oak.LoggedIn("ada").Post("/links/new", "space", album, "look", "on"), 422, noTime)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package link_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/base32"
 	"encoding/base64"
@@ -55,10 +56,11 @@ func TestWhatAVisitorGets(t *testing.T) {
 		c.put(c.album, "/place.avif", c.telling("still.avif"))
 		c.put(c.album, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.put(c.album, "/odd.png", c.telling("still.png")[:len(c.telling("still.png"))-4])
+		c.put(c.album, "/gap.jpg", bytes.Replace(photo(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // not understood, but a picture can be made
 		c.must(c.oak.Photos().SetFavourite(c.t.Context(), c.files(c.oak, c.album), "/one.jpg", true))
 		whole, folder, one := c.link(ada), c.link(ada, "space", "ada", "path", "/Shown"), c.link(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
-		c.tellsNothing(whole, "Not in here.txt", "film.mp4", "one.jpg", "place.avif", "place.jpg")
+		c.tellsNothing(whole, "Not in here.txt", "film.mp4", "gap.jpg", "one.jpg", "place.avif", "place.jpg")
 		c.tellsNothing(folder, "Not in here.txt", "deep/", "deep/film.mov", "page.html")
 		c.tellsNothing(one)
 		c.withPlaces(c.link(ada, "places", "on"))

@@ -95,6 +95,8 @@ func (v *view) blame(f *page.Form, err error) error {
 	switch {
 	case errors.Is(err, album.ErrTitle):
 		f.Wrong("title", "links.ask.title.wrong")
+	case errors.Is(err, link.ErrNothing):
+		f.Error = v.Say("links.nothing")
 	case errors.Is(err, link.ErrNoTime):
 		f.Error = v.Say("links.no-time")
 	case errors.Is(err, space.ErrOldBox), errors.Is(err, space.ErrNeedsHouse):

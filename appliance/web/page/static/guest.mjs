@@ -6,7 +6,7 @@ if (form) {
   const name = form.elements.guest;
   const named = (event) => {
     form.dataset.begin = `${form.getAttribute("action")}/~${encodeURIComponent(name.value.toWellFormed?.() ?? name.value)}`;
-    if (name.reportValidity()) return;
+    if (name.reportValidity()) return name.blur(); // while somebody types, the page does not go on to what has arrived
     event.preventDefault();
     event.stopPropagation();
   };
