@@ -64,7 +64,8 @@ func (l *Ledger) disk(t Terms, free int64) (all, reserved int64) {
 
 // Left returns a person's room. Who is not known, "", has that of others without a bound of their own.
 func (l *Ledger) Left(t Terms, who ident.AccountID) Left {
-	left := Left{l.free(), Disk}
+	free := l.free()
+	left := Left{free, Disk, free}
 	if t.own(who) {
 		return left
 	}

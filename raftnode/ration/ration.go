@@ -63,6 +63,7 @@ func (b Bound) err(lacks int64) error {
 type Left struct {
 	Bytes int64
 	By    Bound
+	disk  int64 // is left for the keeper
 }
 
 // plenty is the room of a disk that does not tell.
@@ -71,17 +72,21 @@ const plenty = 1 << 60
 // Lacks returns how many bytes must go for n more to have room.
 func (l Left) Lacks(n int64) int64 { return max(0, min(n, plenty)-l.Bytes) }
 
-// Spare returns a chunk.ErrFull when n more bytes are too many.
+// Spare returns a chunk.ErrFull when n more bytes are too many. Where the disk itself is too small, no keeper's word is blamed.
 func (l Left) Spare(n int64) error {
-	if lacks := l.Lacks(n); lacks > 0 {
-		return l.By.err(lacks)
+	lacks := l.Lacks(n)
+	switch {
+	case lacks == 0:
+		return nil
+	case n > l.disk:
+		return Disk.err(lacks)
 	}
-	return nil
+	return l.By.err(lacks)
 }
 
 func (l Left) within(bytes int64, by Bound) Left {
 	if bytes < l.Bytes {
-		return Left{bytes, by}
+		return Left{bytes, by, l.disk}
 	}
 	return l
 }

@@ -78,6 +78,9 @@ func TestTheLastTenthIsTheKeepers(t *testing.T) {
 	if n, err := b.fills(ben, 3); n != 30 || !errors.Is(err, ErrKeepersPart) {
 		t.Errorf("a friend: %d, %v", n, err)
 	}
+	if err := b.Left(b.terms, ben).Spare(11 * unit); !errors.Is(err, chunk.ErrFull) || errors.Is(err, ErrKeepersPart) {
+		t.Errorf("what the keeper's part could not take either: %v", err)
+	}
 	if n, err := b.fills(keeper, 1); n != 10 || !errors.Is(err, chunk.ErrFull) {
 		t.Errorf("the keeper: %d, %v", n, err)
 	}
