@@ -174,7 +174,8 @@ func TestTheLastCopyGoesThirtyDaysAfterItsPersonHasRead(t *testing.T) {
 		}
 		h.untilLost(mill)
 		saysLostAtEveryDoor(t, zoe)
-		zoe.opens("/").says("All yours is lost", "the notice for the last copy has run out", "Begin anew")
+		zoe.opens("/").says("All yours is lost", "the notice for the last copy has run out", "Begin anew", "Nothing can be shown")
+		h.keeperOf(oak).opens("/box").says("They can begin anew once you tick them.")
 		zoe.posts("/lost/zoe").says("First a house must be willing")
 		if s := h.keeperOf(oak).posts("/lost/zoe"); s.Status != http.StatusNotFound {
 			t.Errorf("a keeper begins anew for zoe: %d", s.Status)
@@ -238,7 +239,7 @@ func TestRefusedByTwoAndGoneAtTheThird(t *testing.T) {
 		h.ticks(oak)
 		h.Until("the first copy goes at once", time.Minute, func() bool { _, s := h.report(oak); return s.Copies == 2 })
 		h.ticks(mill)
-		zoe.opens("/").says("All yours is in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane goes on", "in 30 days")
+		zoe.opens("/").says("All yours is in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
 		h.Until("one house is left", time.Minute, func() bool { _, s := h.report(oak); return s.Copies == 1 && s.Last != "" })
 		time.Sleep(10 * time.Second) // simulated; Mill Lane hears that it is counted no more
 		zoe.opens("/").says("All yours is in one house only: Hill Top.")

@@ -59,6 +59,9 @@ func (q *request) orphans() []deed {
 }
 
 func (q *request) ownThings(patience time.Duration) (t things) {
+	if q.ownIsLost() { // what was seen last is remembered, and would be shown
+		return q.noThings(space.ErrLost)
+	}
 	ctx, end := context.WithTimeout(q.R.Context(), patience)
 	defer end()
 	fs, err := q.cfg.Spaces.Space(ctx, q.Who.Account, q.Who.Name)
@@ -104,6 +107,12 @@ func (q *request) beginning(t things) beginning {
 		b.Spread = r.Spread(q.Who.Name)
 	}
 	return b
+}
+
+func (q *request) ownIsLost() bool {
+	r, _ := q.report() // an empty one has no spaces
+	s, _ := r.Space(q.Who.Name)
+	return s.Lost
 }
 
 func (q *request) noThings(why error) things {

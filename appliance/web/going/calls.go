@@ -134,12 +134,15 @@ func keeperCall(q *page.Request, g status.Going) Call {
 	return c
 }
 
-// Beside says on "My box" what this box keeps of a person against its keeper's word; empty when nothing.
+// Beside says on "My box" what this box keeps of a person against its keeper's word, or that they wait for a tick; else it is empty.
 func Beside(q *page.Request, r status.Report, who ident.AccountID) (text string) {
 	for _, s := range r.Spaces {
 		i := slices.IndexFunc(s.Going, func(g status.Going) bool { return g.Box == q.Box })
 		switch {
-		case i < 0 || s.Owner != who:
+		case s.Owner != who:
+		case s.Lost && len(s.Staying) == 0 && text == "":
+			text = q.Say("going.box.lost", "spaces", s.Title)
+		case i < 0:
 		case s.Ending:
 			return q.Say("going.box.last", "spaces", s.Title, "when", s.Going[i].When(q.Words))
 		case text == "":
