@@ -24,6 +24,8 @@ type Outlook struct {
 	Signed []status.Person
 	Asked  []status.Person
 	Needs  int
+	// Wordless are those of Asked who cannot sign since a new password.
+	Wordless []status.Person
 	// OnlyGoing and OnlyStaying are the people with files that one side alone would have.
 	OnlyGoing, OnlyStaying []Holder
 	// Old are the boxes that must be updated first.
@@ -101,8 +103,15 @@ func (o Outlook) Copies(w *words.Words) (lines []string) {
 	return lines
 }
 
-// Signs says in a sentence whose word it takes.
+// Signs says whose word it takes, and who has to get theirs back first.
 func (o Outlook) Signs(w *words.Words) string {
+	if o.Needs == 0 || len(o.Wordless) == 0 {
+		return o.takes(w)
+	}
+	return o.takes(w) + " " + w.Say("signs.wordless", "names", Names(w, o.Wordless))
+}
+
+func (o Outlook) takes(w *words.Words) string {
 	switch {
 	case o.Needs == 0:
 		return w.Say("part.signed.all", "houses", o.Staying.In(w))
@@ -198,7 +207,9 @@ func outlookOf(v directory.View, body roster.PartBody) Outlook {
 		case signed.SignedBy(key):
 			o.Signed = append(o.Signed, who)
 		default:
-			o.Asked = append(o.Asked, who)
+			if o.Asked = append(o.Asked, who); !v.HasWord(who.ID) {
+				o.Wordless = append(o.Wordless, who)
+			}
 		}
 	}
 	if o.Needs = len(o.Asked); !o.Own {

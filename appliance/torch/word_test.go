@@ -1,7 +1,10 @@
 package torch_test
 
 import (
+	"image"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +20,7 @@ func TestAHouseIsDeclaredGoneAfterANewPassword(t *testing.T) {
 		ada := bert.helps("ada").sees(cannot, "go to oak at Oak Street")
 		ada.open("/circle/help?who=carl").sees("only when your own word counts again").lacks("Make the link")
 		ada.post("/circle/help", "who", "carl", "password", ada.password).lacks("/reset/")
+		bert.open("/circle/part?box=hill").sees("Since a new password, ada cannot sign")
 		w.hill.Burn()
 		time.Sleep(20 * time.Second)
 
@@ -130,6 +134,34 @@ func TestWhoseBoxBurntJoinsWithTheNewPassword(t *testing.T) {
 		}
 		if page := textOf(carl.open("/keepers").page); strings.Count(page, "can sign") != 3 {
 			t.Errorf("not all three can sign: %s", page)
+		}
+	})
+}
+
+// screen keeps what it shows.
+type screen struct{ last atomic.Pointer[image.RGBA] }
+
+func (*screen) Size() (int, int)             { return 800, 480 }
+func (s *screen) Show(img *image.RGBA) error { s.last.Store(img); return nil }
+
+// Rule: the code is on the screen, stays over a restart, and is another for each password.
+func TestTheScreenShowsTheCode(t *testing.T) {
+	inCircle(t, 3, func(t *testing.T, w *world) {
+		bert := w.logIn("bert", w.mill)
+		bert.helps("ada")
+		code := w.oak.Torch().Code()
+		w.oak.Stop()
+		w.screen = &screen{}
+		w.oak.Start()
+		time.Sleep(30 * time.Second)
+		before := slices.Clone(w.screen.last.Load().Pix)
+		if got := w.oak.Torch().Code(); got != code || len(code) != 8 {
+			t.Errorf("got %q, and %q after a restart", code, got)
+		}
+		bert.helps("ada")
+		time.Sleep(time.Second)
+		if w.oak.Torch().Opens(code) || slices.Equal(before, w.screen.last.Load().Pix) {
+			t.Error("the code or the screen is that of the last password")
 		}
 	})
 }

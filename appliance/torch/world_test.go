@@ -26,12 +26,13 @@ type world struct {
 	*appliancetest.World
 	t               *testing.T
 	oak, mill, hill *appliancetest.Box
+	screen          *screen // of the box that starts next
 }
 
 func inCircle(t *testing.T, houses int, story func(t *testing.T, w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
-		w.World = appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, Pages: true, Equip: equip})
+		w.World = appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, Pages: true, Equip: w.equip})
 		w.oak = w.Box("oak", "Oak Street", w.Net.Spot())
 		w.oak.Found("Henhouse", "ada")
 		if houses > 1 {
@@ -49,7 +50,10 @@ func inCircle(t *testing.T, houses int, story func(t *testing.T, w *world)) {
 	})
 }
 
-func equip(_ *appliancetest.Box, cfg *appliance.Config) {
+func (w *world) equip(_ *appliancetest.Box, cfg *appliance.Config) {
+	if w.screen != nil {
+		cfg.Panel.Screen = w.screen
+	}
 	cfg.HeirWaits, cfg.Cost = heirWaits, account.Cost{Passes: 1, Memory: 64}
 }
 
