@@ -212,6 +212,7 @@ func (q *quarrel) check(side []*raftnodetest.Box) {
 				return err == nil && out.Status == catalog.Done && out.Index > 0 && kept >= min(2, len(side))
 			})
 		}
+		until(q.T, q.ctx, "a willing house has all", func() bool { ok, err := allIsAtWillingHouses(q.ctx, b); return ok && err == nil })
 		for _, f := range q.files {
 			if f.at == nil || f.after && slices.Contains(side, f.at) {
 				mustGet(q.T, q.ctx, b, f.space, f.name, f.data())

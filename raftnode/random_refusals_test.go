@@ -49,7 +49,12 @@ func TestRandomRefusals(t *testing.T) {
 // aWillingHouseHasAll is the promise to people, for any story that has healed: each space is whole at a willing box, if one
 // has room. A box counts as having room unless its keeper has set a bound.
 func (w *world) aWillingHouseHasAll() (bool, error) {
-	willing, at := map[ident.ShardID][]ident.BoxID{}, w.standing()[0]
+	return allIsAtWillingHouses(w.ctx, w.standing()[0])
+}
+
+// allIsAtWillingHouses is that for the circle of a box.
+func allIsAtWillingHouses(ctx context.Context, at *raftnodetest.Box) (bool, error) {
+	willing := map[ident.ShardID][]ident.BoxID{}
 	err := at.Node.Directory(func(v directory.View) error {
 		for _, s := range v.Spaces() {
 			var boxes []ident.BoxID
@@ -72,7 +77,7 @@ func (w *world) aWillingHouseHasAll() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	answers, err := at.Node.CircleStatus(w.ctx)
+	answers, err := at.Node.CircleStatus(ctx)
 	for _, st := range answers {
 		for _, sh := range st.Shards {
 			whole := func(m raftnode.MemberStatus) bool { return m.Complete() && slices.Contains(willing[sh.Shard], m.Box) }
