@@ -30,6 +30,7 @@ func TestRandomPartings(t *testing.T) {
 		defer cancel()
 		q := newQuarrel(t, ctx, seed)
 		defer q.c.Close()
+		defer q.tellHowItStands()
 		stop := q.write(seed)
 		defer stop()
 		q.part()
@@ -236,4 +237,22 @@ func (q *quarrel) checkBetween() {
 		})
 	}
 	q.Logf("%d of %d houses went, %d files", len(q.going), len(q.c.All()), len(q.files))
+}
+
+// tellHowItStands logs, after a failure, who went and what each box knows of its shards.
+func (q *quarrel) tellHowItStands() {
+	if !q.Failed() {
+		return
+	}
+	for _, b := range q.c.Up() {
+		st, _ := b.Node.Status(q.ctx) // an empty one says that, too
+		q.Logf("%s is %s; place among those who go: %d", b.Name, b.Key.BoxID().Short(), slices.Index(q.going, b))
+		_ = b.Node.Directory(func(v directory.View) error {
+			for _, sh := range st.Shards {
+				p, _ := v.Placement(sh.Shard)
+				q.Logf("  %+v\n  placed: %+v", sh, p)
+			}
+			return nil
+		})
+	}
 }

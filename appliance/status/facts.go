@@ -101,9 +101,10 @@ type Return struct {
 type Circle struct {
 	Key       ident.CircleID // by which others know it
 	Name      string
-	Houses    []HouseFacts // those with active boxes
-	Boxes     []BoxFacts   // active ones
-	Spaces    []SpaceFacts // the circle's own records first
+	Houses    []HouseFacts  // those with active boxes
+	Boxes     []BoxFacts    // active ones
+	Spaces    []SpaceFacts  // the circle's own records first
+	Behind    []BehindFacts // those that stayed with the other side of a parting
 	Petitions []Petition
 	Stolen    []Theft // boxes that were marked as stolen
 	Drill     *Drill  // the last one; nil: none
@@ -222,7 +223,9 @@ func ReadCircle(v directory.View) (Circle, error) {
 		})
 	}
 	for _, s := range v.Spaces() {
-		if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.People) > 0 { // else nobody misses it
+		if there := otherSide(v, s.ID); len(there) > 0 {
+			c.Behind = append(c.Behind, BehindFacts{readSpace(v, s, names), there})
+		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.People) > 0 { // else nobody misses it
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}

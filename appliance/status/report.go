@@ -48,6 +48,8 @@ type Report struct {
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
+	// Behind are the spaces that stayed with the other side of a parting. They are for their people, and in no list.
+	Behind []Space `json:"-"`
 	Faults []Fault `json:"faults"` // the gravest first
 	// Petitions are the boxes of which some keepers said that they are gone, and others must.
 	Petitions []Petition `json:"petitions,omitempty"`
@@ -64,11 +66,12 @@ type Report struct {
 
 // Space finds a space by its name.
 func (r Report) Space(name string) (Space, bool) {
-	i := slices.IndexFunc(r.Spaces, func(s Space) bool { return s.Name == name })
-	if i < 0 {
-		return Space{}, false
+	for _, list := range [][]Space{r.Spaces, r.Behind} {
+		if i := slices.IndexFunc(list, func(s Space) bool { return s.Name == name }); i >= 0 {
+			return list[i], true
+		}
 	}
-	return r.Spaces[i], true
+	return Space{}, false
 }
 
 // House is one house of the circle.
@@ -142,6 +145,8 @@ type Space struct {
 	Owner  ident.AccountID `json:"-"`
 	people []string
 	called string
+	// With are the houses of the other side, for one of Report.Behind.
+	With []string `json:"-"`
 	// Copies is the number of boxes in reach that have everything.
 	Copies int `json:"copies"`
 	// Houses are the names of the houses in reach that have everything.
@@ -192,6 +197,7 @@ func build(f Facts) *scene {
 	t := newTally(f)
 	r := Report{Circle: f.Circle.Name, Key: string(f.Circle.Key), Time: f.Now, Spaces: t.spaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machine()}
 	r.Houses, r.hosts = t.houses(r.Spaces), t.hosts
+	r.Behind = spacesBehind(f)
 	t.explainWays(r.Houses)
 	r.Strangers, r.Room = strangersWords(f), t.room()
 	for _, b := range f.Circle.Boxes {

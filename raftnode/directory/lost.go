@@ -61,6 +61,9 @@ func (l *LoseSpace) apply(t *txn) Code {
 			return Refused
 		}
 	}
+	if len(t.WithOthers(s.ID)) > 0 {
+		what = "parted"
+	}
 	p.Replicas, p.Loss = nil, loss
 	t.putPlacement(s.ID, p)
 	t.noteOf(s, what)
@@ -113,6 +116,7 @@ func (b *BeginAnew) apply(t *txn) Code {
 		return Stranger
 	}
 	t.putPlacement(s.ID, Placement{Replicas: b.first(), Next: b.Replica + 1, Era: p.Era + 1, Begins: b.Replica, Anew: p.Era + 1})
+	t.hasAgain(s.ID)
 	t.noteOf(s, "anew")
 	return Done
 }

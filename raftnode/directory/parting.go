@@ -27,6 +27,32 @@ type Parting struct {
 // Partings returns all, the first one first.
 func (v View) Partings() []Parting { return all[Parting](v, tablePartings) }
 
+// WithOthers returns the other side of the parting since which this one has had no copy of a space; none where it has, or
+// those boxes are back.
+func (v View) WithOthers(space ident.ShardID) (boxes []roster.Box) {
+	if !v.Lost(space) {
+		return nil
+	}
+	for _, p := range v.Partings() {
+		for _, id := range p.Others {
+			if b, _ := v.Roster().Box(id); b.Status == roster.StatusParted && slices.Contains(p.OnlyThere, space) {
+				boxes = append(boxes, b)
+			}
+		}
+	}
+	return boxes
+}
+
+// hasAgain notes that a space which stayed with the other side is on this one, too.
+func (t *txn) hasAgain(space ident.ShardID) {
+	for _, p := range t.Partings() {
+		if i := slices.Index(p.OnlyThere, space); i >= 0 {
+			p.OnlyThere = slices.Delete(p.OnlyThere, i, i+1)
+			t.put(numberKey(tablePartings, p.Rev), p)
+		}
+	}
+}
+
 // Parts returns the changes that shut boxes out and have all their signatures. They wait as petitions until those boxes have
 // given their votes away, which the leader sees to; then it proposes them as a RosterChange.
 func (v View) Parts() (list []roster.Change) {

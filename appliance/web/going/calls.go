@@ -21,7 +21,7 @@ type Call struct {
 
 // Calls returns the notes for whoever looks: of what is theirs and lost or under notice, and of last copies at their box.
 func Calls(q *page.Request, r status.Report) (list []Call) {
-	for _, s := range r.Spaces {
+	for _, s := range slices.Concat(r.Spaces, r.Behind) {
 		if s.Lost && s.Owner == q.Who.Account {
 			list = append(list, lostCall(q, s))
 		}
@@ -74,14 +74,25 @@ func names(q *page.Request, r status.Report, spaces []string) string {
 }
 
 func lostCall(q *page.Request, s status.Space) Call {
-	return Call{Key: "lost " + s.Name, Head: "going.lost.head", Text: why(q, s), Path: lostPath(s), Button: q.Say("going.lost.look"),
+	return Call{Key: "lost " + s.Name, Head: lostHead(s), Text: why(q, s), Path: lostPath(s), Button: q.Say("going.lost.look"),
 		Says: status.CodeNoCopy, Spaces: []string{s.Name}}
 }
 
 func lostPath(s status.Space) string { return "/lost/" + url.PathEscape(s.Name) }
 
+// lostHead is the key of the words that say so.
+func lostHead(s status.Space) string {
+	if len(s.With) > 0 {
+		return "behind.head"
+	}
+	return "going.lost.head"
+}
+
 // why says how a space came to be lost.
 func why(q *page.Request, s status.Space) string {
+	if len(s.With) > 0 {
+		return q.Say("behind.why", "houses", q.Words.List(s.With))
+	}
 	if s.GivenUp {
 		return q.Say("going.lost.refused")
 	}

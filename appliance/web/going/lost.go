@@ -43,7 +43,7 @@ func (p *Pages) showLost(q *page.Request, first string) error {
 	case first == "":
 		first = hindrance(q, r, s)
 	}
-	head := words.Capital(q.Say("going.lost.head", "spaces", names(q, r, []string{s.Name})))
+	head := words.Capital(q.Say(lostHead(s), "spaces", names(q, r, []string{s.Name})))
 	return q.Show("lost-space", page.Page{Title: head, Tab: "home", Body: lostBody{head, why(q, s), lostPath(s), s.GivenUp, first}})
 }
 

@@ -96,6 +96,8 @@ func (p *Pages) sideCall(q *page.Request) (c Call, ok bool) {
 		return c, false
 	case s.OnlyThere:
 		return Call{"side", q.Say("side.call", "there", there), q.Say("side.only-there", "there", there), sidePath, q.Say("side.call.choose")}, true
+	case s.OnlyHere:
+		return Call{"side", q.Say("side.call", "there", there), q.Say("side.only-here", "there", there), sidePath, q.Say("side.call.choose")}, true
 	}
 	return Call{"side", q.Say("side.call", "there", there), q.Say("side.call.text"), sidePath, q.Say("side.call.choose")}, true
 }
