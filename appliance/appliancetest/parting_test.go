@@ -256,7 +256,9 @@ func TestOneOfTwoHousesIsLetGo(t *testing.T) {
 		mill.Shows("bela", "/only.txt", []byte("at oak"), time.Minute)
 
 		v.awaits(bela, "/box/out", "That was said by The person anna")
-		bela.signs("/box/out/anew", "bela", "box-name", "mill").says("Nothing was changed")
+		if text := bela.signs("/box/out/anew", "bela", "box-name", "mill").says("Nothing was changed").text(); strings.Contains(text, "would be lost") {
+			v.t.Errorf("the other house has everything, but: %s", text)
+		}
 		bela.signs("/box/out/anew", "bela", "box-name", "oak").says("The box begins again.")
 		oak.Stop()
 		oak.Start()

@@ -61,8 +61,11 @@ func (p *Pages) outPage(q *page.Request) error {
 		}
 		for _, t := range things {
 			one := thing{Title: cmp.Or(t.Title, q.Say("out.own-files")), Zip: "/zip/" + url.PathEscape(t.Name) + "/"}
+			if len(t.At) == 0 {
+				t.At = out.Others
+			}
 			if !t.Here {
-				one.Zip, one.Where = "", q.Say("out.not-here", "houses", cmp.Or(t.At.In(q.Words), body.Elsewhere))
+				one.Zip, one.Where = "", q.Say("out.not-here", "houses", t.At.In(q.Words))
 			}
 			body.Things = append(body.Things, one)
 		}
@@ -136,7 +139,11 @@ func (p *Pages) showAnew(q *page.Request, f *page.Form) error {
 		if err != nil {
 			return err
 		}
-		return q.Show("out-anew", page.Page{Title: q.Say("out.anew"), Tab: "circle", Form: f, Body: parting.Names(q.Words, alone)})
+		var names string
+		if len(alone) > 0 {
+			names = parting.Names(q.Words, alone)
+		}
+		return q.Show("out-anew", page.Page{Title: q.Say("out.anew"), Tab: "circle", Form: f, Body: names})
 	})
 }
 
