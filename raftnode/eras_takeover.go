@@ -151,6 +151,7 @@ func (e *eras) enoughVote(ctx context.Context, rep *replica, others []ident.BoxI
 // to boxes that left the circle, or are taken for lost, where it has most of what is left; on the loop.
 func (e *eras) offerAll() {
 	for shard, g := range e.loop.groups {
+		g.doubtLeader()
 		if shard == ident.CircleShard || g.standing != placed && g.standing != unplaced || g.rep.failure() != nil || !g.found && !(g.leaderless() && g.lostMost()) {
 			continue
 		}
@@ -175,6 +176,18 @@ func (e *eras) offerAll() {
 // leader is gone, but does not hear its box either.
 func (g *group) leaderless() bool {
 	return g.rep.withoutLeader() >= apartAfter || g.lead != 0 && !g.loop.beats.alive(g.leaderBox())
+}
+
+// doubtLeader has a replica without a vote forget its leader once most voters are out of the circle. Nobody tells it when
+// that one steps down, and it may have the longest log, for which all others wait. A leader that goes on is heard again at once.
+func (g *group) doubtLeader() {
+	if g.shard == ident.CircleShard || g.lead == 0 || g.mem.Votes(g.id) || !g.lostMost() {
+		return
+	}
+	g.touch()
+	if err := g.rn.ForgetLeader(); err != nil {
+		g.log.Debug("leader not forgotten", "shard", g.shard, "err", err)
+	}
 }
 
 // lostMost reports whether those voters that are in the circle are no majority.
