@@ -86,12 +86,13 @@ endef
 sim: build ## 320 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
 	$(call simulate,100)
 	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 10
+	@$(raftnodetest) -test.run '^TestRandomPartings$$' -seeds 4
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20
 
 torture: build ## the same with SEEDS=N of each story, all planted mistakes, 200 power cuts
 	$(call simulate,$(or $(SEEDS),10000),-lies)
-	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds $(or $(SEEDS),2000)
+	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals|Partings)$$' -seeds $(or $(SEEDS),2000)
 	@$(MAKE) --no-print-directory mutants powercuts
 
 mutants: ## every planted mistake must be caught; prints by which seed and why
@@ -182,6 +183,7 @@ smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is tak
 night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 	$(GO) test -count=1 ./appliance/link/ -long
+	$(GO) test -count=1 ./appliance/appliancetest/ -run 'LetGo|CalledStolen' -partings
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most
 	@kept=$$(mktemp -d); trap 'rm -rf '"$$kept" EXIT; \
