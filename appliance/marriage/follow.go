@@ -102,7 +102,7 @@ func (f *follower) look(ctx context.Context, s *suit) (err error) {
 		}
 	}
 	// The box that hands over waits for the inviter's word, which comes when it has taken all.
-	if closed && s.ticket == e.Ticket && (e.By != f.self || s.handed || f.stuck(e) || f.refusedCall(e)) {
+	if closed && s.about == matchOf(e) && (e.By != f.self || s.handed || f.stuck(e) || f.refusedCall(e)) {
 		if dial := pair.Dial(ctx, s.joiner); dial != nil {
 			return errors.Join(err, dial)
 		}
@@ -115,7 +115,7 @@ func (f *follower) look(ctx context.Context, s *suit) (err error) {
 func (f *follower) refusedCall(e directory.Engagement) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.talk.ticket == e.Ticket && f.talk.hitch != nil
+	return f.talk.about == matchOf(e) && f.talk.hitch != nil
 }
 
 // whom returns the friends to ask now. A box that was switched off knows of nothing: it asks each once for every

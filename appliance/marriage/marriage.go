@@ -127,10 +127,18 @@ func (r *Registry) engage(ctx context.Context, step directory.Engage) error {
 	return err
 }
 
+// match tells one engagement from another: after a no, the same invite may be used again.
+type match struct {
+	ticket string
+	since  int64
+}
+
+func matchOf(e directory.Engagement) match { return match{e.Ticket, e.Since} }
+
 // talk is what this box has heard of the inviter.
 type talk struct {
-	ticket string
-	words  []pair.Word
-	away   bool // it was not reached at the last try
-	hitch  *Hitch
+	about match
+	words []pair.Word
+	away  bool // it was not reached at the last try
+	hitch *Hitch
 }

@@ -67,7 +67,7 @@ func (r *Registry) Standing() (s Standing) {
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t := r.talk; t.ticket != "" && t.ticket == s.Engagement.Ticket {
+	if t := r.talk; t.about == matchOf(s.Engagement) {
 		s.Words, s.Away = t.words, t.away
 		if s.Stage == Off && t.hitch != nil && t.hitch.Why == s.Hitch.Why {
 			s.Hitch = t.hitch // it names boxes

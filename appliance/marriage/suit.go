@@ -84,14 +84,14 @@ func (r *Registry) call(ctx context.Context, j pair.Joiner, q ask) (a answer, wo
 
 // suit is the way to the inviter, which stays open while an engagement holds. It is Run's.
 type suit struct {
-	ticket string
+	about  match
 	joiner pair.Joiner
 	asked  time.Time
 	handed bool
 }
 
 func (s *suit) end() {
-	if s.ticket != "" {
+	if s.about != (match{}) {
 		pair.HangUp(s.joiner)
 	}
 	*s = suit{}
@@ -100,18 +100,18 @@ func (s *suit) end() {
 // court takes the next step of the engagement, at the box that talks with the inviter.
 func (r *Registry) court(ctx context.Context, s *suit) error {
 	e, members := r.engagement()
-	if !e.Holds() || e.Ticket != s.ticket {
+	if !e.Holds() || s.about != matchOf(e) {
 		s.end()
 	}
 	if !e.Holds() {
 		return nil
 	}
-	if s.ticket == "" {
+	if s.about == (match{}) {
 		t, err := ticket.Parse(e.Ticket)
 		if err != nil {
 			return err
 		}
-		s.ticket, s.joiner = e.Ticket, pair.Joiner{Host: r.cfg.Host, Ticket: t, Logger: r.log}
+		s.about, s.joiner = matchOf(e), pair.Joiner{Host: r.cfg.Host, Ticket: t, Logger: r.log}
 	}
 	agreed := len(e.Undecided(members)) == 0
 	switch {
@@ -205,8 +205,8 @@ func ownerOf(name string) ident.AccountID {
 func (r *Registry) heard(e directory.Engagement, words []pair.Word, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if words == nil && r.talk.ticket == e.Ticket {
+	if words == nil && r.talk.about == matchOf(e) {
 		words = r.talk.words
 	}
-	r.talk = talk{ticket: e.Ticket, words: words, away: err != nil, hitch: final(err)}
+	r.talk = talk{about: matchOf(e), words: words, away: err != nil, hitch: final(err)}
 }

@@ -1,0 +1,25 @@
+package levels
+
+import (
+	"net/url"
+	"testing"
+)
+
+// Two circles become one only when no box of either is of the first release, and the page says which is.
+func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
+	slow(t)
+	now := build(t, "")
+	mixed, fresh := found(t, buildFirst(t, "redhen"), 1), found(t, now, 1)
+	must(t, mixed.join(mixed.fresh(now), mixed.invite(0).Text))
+	fresh.agree(2, fresh.boxes...)
+	look := func(c *circle, at int, ticket string) string {
+		return c.page(at, "/circle/join", url.Values{"ticket": {ticket}})
+	}
+	fresh.has(look(fresh, 0, mixed.invite(0).Text), "The box that made the invite", "is too old for that")
+	fresh.has(look(fresh, 0, mixed.invite(1).Text), "A box of the other circle is too old for that: box0")
+	mixed.has(look(mixed, 1, fresh.invite(0).Text), "A box of this circle is too old for that: box0")
+
+	mixed.runs(0, now)
+	mixed.agree(2, mixed.boxes...)
+	mixed.has(look(mixed, 1, fresh.invite(0).Text), "Hens joins Hens", "will log in as keeper02")
+}
