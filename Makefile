@@ -87,12 +87,14 @@ sim: build ## 320 seeded simulations, three planted mistakes that must be caught
 	$(call simulate,100)
 	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 10
 	@$(raftnodetest) -test.run '^TestRandomPartings$$' -seeds 4
+	@$(raftnodetest) -test.run '^TestRandomMarriages$$' -seeds 4
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20
 
 torture: build ## the same with SEEDS=N of each story, all planted mistakes, 200 power cuts
 	$(call simulate,$(or $(SEEDS),10000),-lies)
 	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals|Partings)$$' -seeds $(or $(SEEDS),2000)
+	@$(raftnodetest) -test.run '^TestRandomMarriages$$' -seeds $(or $(SEEDS),500)
 	@$(MAKE) --no-print-directory mutants powercuts
 
 mutants: ## every planted mistake must be caught; prints by which seed and why

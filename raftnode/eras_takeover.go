@@ -157,7 +157,7 @@ func (e *eras) offerAll() {
 		}
 		move(&g.standing, offering)
 		voters := g.voterBoxes()
-		others := slices.DeleteFunc(g.left(nil), func(b ident.BoxID) bool { return !e.peers.Active(b) })
+		others := slices.DeleteFunc(g.left(nil), func(b ident.BoxID) bool { return !g.stillThere(b) })
 		e.spawn(func(ctx context.Context) {
 			if err := e.offer(ctx, g.rep, voters, others); err != nil && ctx.Err() == nil {
 				e.log.Info("space cannot go on yet", "shard", shard, "err", err)
@@ -192,14 +192,14 @@ func (g *group) doubtLeader() {
 
 // lostMost reports whether those voters that are in the circle are no majority.
 func (g *group) lostMost() bool {
-	return len(g.mem.Voters()) > 0 && !g.mem.Majority(g.mem.At(g.peers.Active))
+	return len(g.mem.Voters()) > 0 && !g.mem.Majority(g.mem.At(g.stillThere))
 }
 
 // voterBoxes returns the boxes of the voters: of the half that is lost, while the
 // membership is joint.
 func (g *group) voterBoxes() []ident.BoxID {
 	ids := g.mem.Voters()
-	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.peers.Active(g.boxOf(id)) })
+	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.stillThere(g.boxOf(id)) })
 	if g.mem.Joint() && member.Most(ids, left) {
 		ids = g.mem.Outgoing()
 	}

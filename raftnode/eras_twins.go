@@ -43,3 +43,18 @@ func (e *eras) fetchTwins(ctx context.Context, came inLaws) {
 		}
 	}
 }
+
+// stillThere reports whether a box is in the circle, with the replica by which the group counts it. A group that
+// has decided nothing since a parting counts replicas that became branches when their boxes came back.
+func (g *group) stillThere(box ident.BoxID) bool {
+	if !g.peers.Active(box) {
+		return false
+	}
+	var before ident.ReplicaID
+	_ = g.circle.Directory(func(v directory.View) error { // without a circle nobody came back
+		before = v.Before(g.shard, box)
+		return nil
+	})
+	// mutant: a twin waits for the voters of before
+	return g.mem.ReplicaOf(box) >= before
+}

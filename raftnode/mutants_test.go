@@ -95,7 +95,7 @@ var mutants = []mutant{
 	{name: "let a voter go whose chunks nobody has", story: "TestAVoterStaysWhileItIsNeeded", does: always},
 	{name: "part before the votes have moved", story: "TestRandomPartings", does: skip},
 	{name: "records change while they are handed over", story: "TestRandomMarriages", does: skip},
-	{name: "twins stay apart", story: "TestRandomMarriages", does: skip},
+	{name: "a twin waits for the voters of before", story: "TestATwinGoesOnWithoutTheVotersOfBefore", does: `return true`},
 	{name: "a refusal takes the copy at once", story: "TestRandomRefusals", does: `return nil`},
 	{name: "a notice by the clock on the wall", story: "TestRandomRefusals",
 		does: `if n.Said != 0 && !n.Over() { r.ran = time.Duration(ns.now().UnixMilli()-n.Said)*time.Millisecond - time.Duration(n.Hours)*ns.cfg.NoticeHour }`},

@@ -37,6 +37,61 @@ func TestRandomMarriages(t *testing.T) {
 	})
 }
 
+// TestATwinGoesOnWithoutTheVotersOfBefore: the one holder that stayed is switched off from before the parting until
+// after the marriage. The two boxes that it counts as voters are in the circle again, but their replicas are not.
+func TestATwinGoesOnWithoutTheVotersOfBefore(t *testing.T) {
+	inCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitVoters(t, ctx, c, ident.CircleShard, 5)
+		allWell(t, c.Rise(ctx, 2))
+		f := partedFile{name: "before"}
+		var err error
+		f.space, err = c.Box("a").NewSpace(ctx, "files")
+		allWell(t, err)
+		mustPut(t, ctx, c.Box("a"), f.space, f.name, f.data())
+		wait(t, ctx, "complete", func() (bool, error) { return c.Complete(ctx, f.space) })
+		m := &match{quarrel: &quarrel{T: t, ctx: ctx, c: c, rng: rand.New(rand.NewPCG(1, 1)), spaces: []ident.ShardID{f.space}, files: []partedFile{f}}}
+		for _, b := range c.All() {
+			if _, _, err := b.Node.StateHash(f.space); err == nil {
+				m.going = append(m.going, b)
+			} else {
+				m.staying = append(m.staying, b)
+			}
+		}
+		off := m.going[2]
+		off.Stop()
+		m.going = m.going[:2]
+		until(t, ctx, "parted", func() bool {
+			if !m.parted() {
+				time.Sleep(5 * time.Second)
+				_ = m.staying[0].SignParting(ctx, m.going, m.staying) // it may be signed already
+			}
+			return m.parted()
+		})
+		until(t, ctx, "a circle of their own", func() bool { return m.going[0].Refound(ctx, m.going[1]) == nil })
+		until(t, ctx, "both in it", func() bool { return m.going[1].MoveTo(ctx, m.going[0]) == nil })
+		m.going[1].Stop()
+		allWell(t, m.going[1].Start())
+		time.Sleep(30 * time.Second)
+		f.name = "apart"
+		mustPut(t, ctx, m.going[0], f.space, f.name, f.data())
+		m.files = append(m.files, f)
+		m.marryCalmly()
+		allWell(t, off.Start())
+		m.checkAll()
+	})
+}
+
+// marryCalmly has those who are going come, and nothing goes wrong.
+func (m *match) marryCalmly() {
+	until(m.T, m.ctx, "closed", func() bool { closed, _ := m.going[0].Engage(m.ctx, m.staying[0], m.going); return closed })
+	until(m.T, m.ctx, "taken", func() bool { return m.going[0].HandOver(m.ctx, m.staying[0]) == nil })
+	for _, b := range m.going {
+		until(m.T, m.ctx, b.Name+" follows", func() bool { return b.MoveTo(m.ctx, m.staying[0]) == nil })
+		b.Stop()
+		allWell(m.T, b.Start())
+	}
+}
+
 // match is one run. Those who are going come into the circle of those who are staying.
 type match struct {
 	*quarrel
@@ -222,6 +277,9 @@ func (m *match) follow(away *raftnodetest.Box) {
 func (m *match) checkAll() {
 	all := m.c.All()
 	for _, b := range all {
+		for i := 0; i < 300 && len(branchesAt(m.T, b)) > 0; i++ { // a box without a replica compares every two minutes
+			time.Sleep(time.Second)
+		}
 		until(m.T, m.ctx, "the branches of "+b.Name+" are home", func() bool { return len(branchesAt(m.T, b)) == 0 })
 	}
 	for _, space := range append([]ident.ShardID{ident.CircleShard}, m.spaces...) {

@@ -87,7 +87,7 @@ func (b *BeginEra) apply(t *txn) Code {
 		return Invalid // Invariant: a replica ID never names another replica.
 	case !t.active(b.Box):
 		return Stranger
-	case p.Loss == nil && !t.mostAreOut(b.Voters):
+	case p.Loss == nil && !t.mostAreOut(b.Shard, b.Voters):
 		return Refused // they may go on, or may have gone on
 	}
 	t.putPlacement(b.Shard, Placement{
@@ -101,8 +101,8 @@ func (b *BeginEra) apply(t *txn) Code {
 }
 
 // mostAreOut reports whether so many of the voters are out of the circle that the
-// others are no majority.
-func (t *txn) mostAreOut(voters []ident.BoxID) bool {
-	left := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.active(b) })
+// others are no majority. Of one that came back by a marriage the proposer knows whether its replica did.
+func (t *txn) mostAreOut(space ident.ShardID, voters []ident.BoxID) bool {
+	left := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.active(b) || t.Before(space, b) != 0 })
 	return len(left) <= len(voters)/2
 }

@@ -39,6 +39,8 @@ type Marriage struct {
 	Logins []Login         `cbor:"6,keyasint,omitempty"`
 	// Called has the names of before, of boxes that got another one or whose house did.
 	Called []Foreseen `cbor:"7,keyasint,omitempty"`
+	// Below is, for a twin, above the numbers of all replicas that those boxes had before.
+	Below map[ident.ShardID]ident.ReplicaID `cbor:"8,keyasint,omitempty"`
 }
 
 // Login is a login name that became another one, because it was taken.
@@ -134,6 +136,17 @@ func (v View) MarriageOf(from ident.CircleID, box ident.BoxID) (Marriage, bool) 
 		}
 	}
 	return Marriage{}, false
+}
+
+// Before returns the number below which the replicas of a space at a box are gone, because the box came back by a
+// marriage and made them branches; zero where it did not. The space may still count them since the parting.
+func (v View) Before(space ident.ShardID, box ident.BoxID) (below ident.ReplicaID) {
+	for _, m := range v.Marriages() {
+		if slices.Contains(m.Boxes, box) {
+			below = max(below, m.Below[space])
+		}
+	}
+	return below
 }
 
 // Meant returns whom a login name may stand for at a box: who has it, and those who had it before their circle came.

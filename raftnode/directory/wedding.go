@@ -2,6 +2,7 @@ package directory
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +31,7 @@ func newWedding(t *txn, d Dowry) *wedding {
 	own.r, own.writes = layer, nil
 	w := &wedding{
 		txn: &own, before: t.roster, dowry: d, layer: layer, wanted: map[string]bool{}, came: map[ident.AccountID]bool{},
-		marriage: Marriage{From: d.Circle, Name: d.Name, Time: t.cmd.Time},
+		marriage: Marriage{From: d.Circle, Name: d.Name, Time: t.cmd.Time, Below: map[ident.ShardID]ident.ReplicaID{}},
 	}
 	for _, a := range d.Accounts {
 		w.wanted[a.Name] = true
@@ -239,7 +240,12 @@ func (w *wedding) record() {
 	}
 	known := w.Marriages()
 	n := uint64(len(known))
-	for _, m := range append(slices.Clone(w.dowry.Marriages), w.marriage) {
+	brought := slices.Clone(w.dowry.Marriages)
+	for i := range brought { // the numbers of a twin are those of this circle
+		brought[i].Below = maps.Clone(brought[i].Below)
+		maps.DeleteFunc(brought[i].Below, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.marriage.Below[id] != 0 })
+	}
+	for _, m := range append(brought, w.marriage) {
 		if m.From != w.marriage.From && slices.ContainsFunc(known, func(k Marriage) bool { return k.From == m.From && k.Time == m.Time }) {
 			continue
 		}

@@ -113,8 +113,7 @@ func (w *wedding) place(id ident.ShardID, theirs Placement) {
 	here := func(r placement.Replica) bool { return w.before.Active(r.Box) }
 	next := max(p.Next, theirs.Next, 1)
 	if slices.ContainsFunc(p.Replicas, here) {
-		// mutant: twins stay apart
-		w.marriage.Twins = append(w.marriage.Twins, id)
+		w.marriage.Twins, w.marriage.Below[id] = append(w.marriage.Twins, id), next
 		p.Replicas = slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return slices.Contains(w.marriage.Boxes, r.Box) })
 	} else {
 		p = theirs

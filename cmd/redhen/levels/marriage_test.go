@@ -1,11 +1,11 @@
 package levels
 
 import (
-	"net/url"
+	"fmt"
 	"testing"
 )
 
-// Two circles become one only when no box of either is of the first release, and the page says which is.
+// Two circles become one only when no box of either is of the first release, and people are told which is.
 func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
 	slow(t)
 	now := build(t, "")
@@ -13,7 +13,8 @@ func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
 	must(t, mixed.join(mixed.fresh(now), mixed.invite(0).Text))
 	fresh.agree(2, fresh.boxes...)
 	look := func(c *circle, at int, ticket string) string {
-		return c.page(at, "/circle/join", url.Values{"ticket": {ticket}})
+		brief, err := c.boxes[at].LookAtMarriage(t.Context(), ticket)
+		return fmt.Sprint(brief, err)
 	}
 	fresh.has(look(fresh, 0, mixed.invite(0).Text), "The box that made the invite", "is too old for that")
 	fresh.has(look(fresh, 0, mixed.invite(1).Text), "A box of the other circle is too old for that: box0")
