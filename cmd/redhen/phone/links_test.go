@@ -48,6 +48,7 @@ func TestTheWedding(t *testing.T) {
 	if got := anna.fetches(mill, "/get/"+album+"/Aunt%20May/dance.mp4"); !bytes.Equal(got, film) {
 		t.Errorf("%d bytes are not those of the film", len(got))
 	}
+	anna.sharesFiles(mill, album, pictures[0])
 	showing := anna.makesALink(mill, album)
 	anna.open(oak.URL() + showing)
 	anna.sees("This link has a password.")
@@ -127,9 +128,33 @@ func sendsOverABadLine(t *testing.T, to *house, link string, pictures []string) 
 	return film
 }
 
+// sharesFiles makes links to a file of her own and to a folder, and looks at what they open.
+func (p *phone) sharesFiles(at *house, album, picture string) {
+	p.t.Helper()
+	p.open(at.URL() + "/files")
+	p.sends([]string{textFile(p.t, "Menu.txt", "soup"), picture})
+	p.sees("2 files are here")
+	p.open(at.URL() + "/albums/show?pick=/Menu.txt")
+	p.look("link-show")
+	p.tap("Make a link")
+	p.tap("Make the link")
+	p.sees("Your link is ready.")
+	p.open(at.URL() + p.linkInCode())
+	p.sees("Menu.txt", "From Anna Brown")
+	p.look("visit-file")
+	p.open(at.URL() + "/links/new?space=" + album + "&path=/Aunt+May")
+	p.tap("Make the link")
+	p.sees("Your link is ready.")
+	p.open(at.URL() + p.linkInCode())
+	p.sees("dance.mp4", "Download all")
+	p.look("visit-folder")
+}
+
 func (p *phone) makesALink(at *house, album string) string {
 	p.t.Helper()
-	p.open(at.URL() + "/links/new?space=" + album)
+	p.open(at.URL() + "/albums/" + album)
+	p.look("link-album")
+	p.tap("Make a link")
 	p.sees("With places")
 	p.fill("password", "rice and roses")
 	p.look("link-new")
