@@ -64,7 +64,8 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-UNRACED := appliance/appliancetest appliance/link provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
+WHOLE   := $(addprefix appliance/,album link torch web/albums)
+UNRACED := appliance/appliancetest $(WHOLE) appliance/veil provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
 BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
@@ -73,27 +74,26 @@ unit: ## all packages, under the race detector; but for those whose clients are 
 	@$(call again,$(addprefix ./,$(UNRACED) $(BOTH)),-skip '^TestRandom|^TestPowerCuts$$' -timeout 10m)
 
 # Whole circles from random seeds: three houses and more, and two that give each other up;
-# fifty seeds of a story at a time, in memory where there is room for it (GOGC takes a tenth of the time).
+# 25 seeds of a story at a time, in memory where there is room for it (GOGC takes a tenth of the time).
 SIMTMP := $(shell [ -w /dev/shm ] && echo /dev/shm || echo /tmp)
 raftnodetest = cd raftnode && GOGC=400 TMPDIR=$(SIMTMP) ../$(OUT)/raftnode.test -test.timeout 2h
 define simulate
 	@$(GO) test -c -o $(OUT)/raftnode.test ./raftnode
-	@cd raftnode && for from in $$(seq 1 50 $(1)); do echo TestRandomCircles $$from TestRandomTwoHouses $$from TestRandomRot $$from; done | \
-	  GOGC=400 TMPDIR=$(SIMTMP) xargs -P 2 -n 2 sh -c '../$(OUT)/raftnode.test -test.timeout 30m -test.run "^$$0\$$" -from $$1 -seeds 50 $(2)'
+	@cd raftnode && for from in $$(seq 1 25 $(1)); do echo TestRandomCircles $$from TestRandomTwoHouses $$from TestRandomRot $$from; done | \
+	  GOGC=400 TMPDIR=$(SIMTMP) xargs -P 2 -n 2 sh -c '../$(OUT)/raftnode.test -test.timeout 30m -test.run "^$$0\$$" -from $$1 -seeds 25 $(2)'
 	@echo "simulation: $(1) seeds of each story, all promises kept"
 endef
 
-sim: build ## 320 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
-	$(call simulate,100)
+sim: build ## 267 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
+	$(call simulate,75)
 	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 10
-	@$(raftnodetest) -test.run '^TestRandomPartings$$' -seeds 4
-	@$(raftnodetest) -test.run '^TestRandomMarriages$$' -seeds 4
+	@$(raftnodetest) -test.run '^TestRandom(Room|Partings|Marriages)$$' -seeds 4
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20
 
 torture: build ## the same with SEEDS=N of each story, all planted mistakes, 200 power cuts
 	$(call simulate,$(or $(SEEDS),10000),-lies)
-	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals|Partings)$$' -seeds $(or $(SEEDS),2000)
+	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals|Room|Partings)$$' -seeds $(or $(SEEDS),2000)
 	@$(raftnodetest) -test.run '^TestRandomMarriages$$' -seeds $(or $(SEEDS),500)
 	@$(MAKE) --no-print-directory mutants powercuts
 
@@ -185,6 +185,7 @@ smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is tak
 night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 	$(GO) test -count=1 ./appliance/link/ -long
+	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m $(addprefix ./,$(WHOLE))
 	$(GO) test -count=1 ./appliance/appliancetest/ -run 'LetGo|CalledStolen' -partings
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most

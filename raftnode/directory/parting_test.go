@@ -63,3 +63,16 @@ func TestNoCommandRefoundsACircle(t *testing.T) {
 	c.want(Invalid, m[1], signing(change))
 	c.want(Refused, m[1], Command{Takeover: &Takeover{Change: change, Replica: 99}})
 }
+
+func TestBothSidesKeepAlbumsAndLinksStayWithTheName(t *testing.T) {
+	c, m, _ := keepers(t, 3)
+	c.tell("person a, person b, person c, make a, may b 3, may c 1, link 1 b look")
+	c.want(Done, m[0], atOnce(c.parting(m[2], true, m[2].keeper)))
+	c.shows("a b3 c1 link1(look)")
+	r := c.view().Roster()
+	change := roster.NewRefound(roster.RefoundBody{Circle: r.Circle(), Box: m[2].id(), Head: r.Head(), CircleName: "Ours"}, m[2].box, m[2].keeper)
+	if err := c.m.Refound(c.state, c.index+1, change, 99); err != nil {
+		t.Fatal(err)
+	}
+	c.shows("a b3 c1")
+}
