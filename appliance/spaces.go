@@ -197,7 +197,9 @@ func whyFull(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrTooLittle):
 		return fmt.Errorf("%w: %w", space.ErrFullStill, err)
-	case errors.Is(err, ration.ErrGiven), errors.Is(err, ration.ErrKeepersPart):
+	case errors.Is(err, ration.ErrGiven):
+		return fmt.Errorf("%w: %w", space.ErrNotGiven, err)
+	case errors.Is(err, ration.ErrKeepersPart):
 		return fmt.Errorf("%w: %w", space.ErrFullForOthers, err)
 	case errors.Is(err, raftnode.ErrOldBox):
 		return fmt.Errorf("%w: %w", space.ErrFullOldBox, err)

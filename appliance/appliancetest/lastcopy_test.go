@@ -160,11 +160,14 @@ func TestTheLastCopyGoesThirtyDaysAfterItsPersonHasRead(t *testing.T) {
 		oak, mill := boxes[0], boxes[1]
 		zoe := h.visit(mill, "zoe")
 		before := desktopList(zoe).says("redhen").text()
-		h.ticks(oak).says("Your box still keeps the files of The person zoe", "30 days after their owner has read of it")
-		h.ticks(mill).says("Your box keeps the last copy of the files of The person zoe, against your word")
-		h.keeperOf(mill).opens("/").says("Your box keeps the last copy of the files of The person zoe")
+		h.ticks(oak).says("Your box still keeps the files of The person zoe", "30 days after their owner has read of it, whichever comes first")
+		h.ticks(mill).says("Your box keeps one of the last copies of the files of The person zoe, against your word")
+		h.keeperOf(mill).opens("/").says("Your box keeps one of the last copies of the files of The person zoe")
 		h.after(40, oak, 2)
-		zoe.opens("/").says("All yours will be lost on", "No house will keep your files", "in 30 days", "Download everything")
+		if text := zoe.opens("/").says("All yours will be lost on", "No house will keep your files", "in 30 days", "Download everything").text(); strings.Contains(text, "hatch") {
+			t.Errorf("eggs under a notice: %s", text)
+		}
+		zoe.opens("/files/zoe").says("No house will go on keeping what is here.", "See what to do")
 		if names := inZip(t, zoe.opens("/going/zip")); !slices.Contains(names, "zoe/photo") {
 			t.Errorf("everything: %q", names)
 		}
@@ -174,7 +177,8 @@ func TestTheLastCopyGoesThirtyDaysAfterItsPersonHasRead(t *testing.T) {
 		}
 		h.untilLost(mill)
 		saysLostAtEveryDoor(t, zoe)
-		zoe.opens("/").says("All yours is lost", "the notice for the last copy has run out", "Begin anew", "Nothing can be shown")
+		home := zoe.opens("/").says("All yours is lost", "the notice for the last copy has run out", "Begin anew", "Nothing can be shown")
+		tells(t, home.Page, http.StatusOK, "data-lost") // which hides "Add photos"
 		h.keeperOf(oak).opens("/box").says("They can begin anew once you tick them.")
 		zoe.posts("/lost/zoe").says("First a house must be willing")
 		if s := h.keeperOf(oak).posts("/lost/zoe"); s.Status != http.StatusNotFound {
@@ -202,6 +206,7 @@ func TestANoticeThatNobodyReadsBeginsAfterSixtyDays(t *testing.T) {
 		h.ticks(oak, "mia", "zoe")
 		h.after(20, oak, 0)
 		h.ticks(oak, "mia")
+		h.keeperOf(oak).opens("/").says("Your box keeps the last copy of")
 		mia := h.visit(oak, "mia")
 		mia.opens("/").says("No house will keep", "Hens", "30 days after their owner has read of it", "Download everything")
 		if names := inZip(t, mia.opens("/going/zip")); !slices.Equal(names, []string{"Hens/"}) {

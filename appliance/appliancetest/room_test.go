@@ -132,6 +132,19 @@ func TestTheHenEatsFirst(t *testing.T) {
 	})
 }
 
+func TestARefusalNamesTheRoomThatIsGiven(t *testing.T) {
+	inHouses(t, 2, func(w *appliancetest.World, boxes []*appliancetest.Box) {
+		for _, b := range boxes {
+			saved := b.LoggedIn(b.Keeper).Post("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
+			if tells(w.T, saved, http.StatusOK, "You give others 1.0 MB."); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
+				w.T.Errorf("what is not counted is told as nothing: %s", saved.Body)
+			}
+		}
+		time.Sleep(3 * time.Second)
+		tells(w.T, asZoesProgram(boxes[0], "PUT", "/dav/zoe/more", random(1, 4*photoBytes)), http.StatusInsufficientStorage, "keeper gives", "of the other houses too")
+	})
+}
+
 func TestEveryDoorTellsAPersonPastTheirRoom(t *testing.T) {
 	inHouses(t, 2, func(w *appliancetest.World, boxes []*appliancetest.Box) {
 		oak, mill := boxes[0], boxes[1]

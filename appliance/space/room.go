@@ -8,8 +8,11 @@ import (
 	"redhen/appliance/words"
 )
 
-// ErrFullForOthers: the disk has room, but its keeper gives no more of it.
+// ErrFullForOthers: the disk has room, but that is the part which is its keeper's alone.
 var ErrFullForOthers = fmt.Errorf("%w for others than the keeper", ErrFull)
+
+// ErrNotGiven: the disk has room, but its keeper gives no more of it.
+var ErrNotGiven = fmt.Errorf("%w as far as the keeper gives it", ErrFull)
 
 // ErrPastRoom: whoever owns the space has used up the room that the circle gives them.
 var ErrPastRoom = fmt.Errorf("%w for the owner", ErrFull)

@@ -146,6 +146,7 @@ func troubles() []trouble {
 		{ErrNoLock, http.StatusConflict, "no-lock"},
 		{ErrPastRoom, http.StatusInsufficientStorage, "past-room"},
 		{ErrFullForOthers, http.StatusInsufficientStorage, "full-for-others"},
+		{ErrNotGiven, http.StatusInsufficientStorage, "not-given"},
 		{ErrFullStill, http.StatusInsufficientStorage, "full-still"},
 		{ErrFullForNow, http.StatusInsufficientStorage, "full-for-now"},
 		{ErrFullOldBox, http.StatusInsufficientStorage, "full-old-box"},

@@ -95,6 +95,8 @@ func (r Report) GivenWords(w *words.Words, id ident.BoxID) string {
 		return say("room.given.old") + " " + r.Room.Waiting(w)
 	case b.Unconfirmed:
 		return say("room.given.unconfirmed")
+	case b.Others == 0: // a box that is still counting tells the same
+		return say("room.given.uncounted")
 	case b.Others > b.Given:
 		return say("room.given.over")
 	}

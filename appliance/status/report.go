@@ -117,6 +117,9 @@ type Box struct {
 	Check *Check `json:"check,omitempty"`
 }
 
+// Measured reports whether Used is worth telling. Zero is not: small files are no part of it, nor is what a box has yet to count.
+func (b Box) Measured() bool { return b.Known && b.Used > 0 }
+
 // Space is how one space is kept.
 type Space struct {
 	ID ident.ShardID `json:"-"`

@@ -40,7 +40,8 @@ func TestAHouseIsDeclaredGoneAfterANewPassword(t *testing.T) {
 			ada.asProgram("GET", path)
 			ada.lacks(code)
 		}
-		ada.open("/keepers/word").sign("Ask for my word", "code", "00000000").sees("That is not the code of this box.")
+		ada.open("/keepers/word").sees("open a terminal on the computer").lacks("on its screen")
+		ada.sign("Ask for my word", "code", "00000000").sees("That is not the code that “sudo redhen keeper code” shows.")
 		ada.sign("Ask for my word", "code", code[:4]+" "+code[4:]).sees("Call carl")
 
 		bert.open("/").lacks("asks to sign again")

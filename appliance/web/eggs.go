@@ -22,6 +22,7 @@ type beginning struct {
 	Keeper    bool
 	Friend    bool // the circle has a second house
 	Spread    bool // two houses have had all of this person's
+	Unkept    bool // houses stop keeping it, or this box is out of the circle: the eggs would promise too much
 }
 
 // egg is one thing to do on the first day. A cracked one is begun; Path is empty when there is nothing to do.
@@ -36,11 +37,11 @@ type clutch struct {
 	Hatched int
 }
 
-// eggs is nil when all have hatched, or their time is over.
+// eggs is nil when all have hatched, their time is over, or they would not be true.
 func (b beginning) eggs(w *words.Words) *clutch {
 	c := &clutch{List: []egg{b.photos(w), b.phone(w), b.friend(w)}}
 	next := slices.IndexFunc(c.List, func(e egg) bool { return !e.Hatched })
-	if next < 0 || b.Age >= firstDays && (b.Photos > 0 || b.Files) {
+	if next < 0 || b.Unkept || b.Age >= firstDays && (b.Photos > 0 || b.Files) {
 		return nil
 	}
 	c.List[next].Next = true

@@ -19,6 +19,7 @@ func TestWhichEggsHaveHatched(t *testing.T) {
 	}{
 		{"the first day", beginning{Keeper: true}, "[0]00"},
 		{"without a box", beginning{}, "[0]0v"},
+		{"refused by all", beginning{Unkept: true}, ""},
 		{"nine photos", beginning{Keeper: true, Photos: 9}, "[/]00"},
 		{"ten", beginning{Keeper: true, Photos: 10}, "v[0]0"},
 		{"the phone first", beginning{Keeper: true, Connected: true}, "[0]v0"},

@@ -13,7 +13,7 @@ import (
 // mountKeepers serves the pages on which a box gets another keeper.
 func (s *Server) mountKeepers() {
 	if s.cfg.Torch != nil {
-		s.keepers = &keepers.Pages{Torch: s.cfg.Torch, Proof: NewRule("", 0, nil).Or(s.cfg.Torch.Opens)}
+		s.keepers = &keepers.Pages{Torch: s.cfg.Torch, Proof: NewRule("", 0, nil).Or(s.cfg.Torch.Opens), Terminal: s.cfg.Care.Updates == nil}
 		s.mount(s.keepers.Routes())
 	}
 }

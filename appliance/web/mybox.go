@@ -79,7 +79,7 @@ func (q *request) showBox(f *page.Form) error {
 		}
 	}
 	b := r.BoxOf(q.cfg.Box)
-	body.Used, body.Known = q.Words.Bytes(b.Used), b.Known
+	body.Used, body.Known = q.Words.Bytes(b.Used), b.Measured()
 	body.Use, body.Confirm = r.GivenWords(q.Words, b.ID), b.Unconfirmed && r.Room.Waiting(q.Words) == ""
 	return q.Show("mybox", page.Page{Title: q.Say("box.title"), Tab: "me", Form: f, Body: body})
 }

@@ -95,9 +95,9 @@ func (q *request) reach(line *boxLine, r status.Report) {
 		if i == 0 && (house.Way.Do != "" || house.Reached.How == status.Through) {
 			line.Why, line.Do = house.Way.Why, house.Way.Do
 		}
-		if b.Known {
+		if b.Measured() {
 			line.Room = q.Words.Bytes(b.Used)
-		} else if !b.LastSeen.IsZero() {
+		} else if !b.Known && !b.LastSeen.IsZero() {
 			line.Seen = q.When(b.LastSeen)
 		}
 	}

@@ -31,6 +31,7 @@ const (
 type things struct {
 	gallery.Glance
 	Wait  string // why there is nothing yet
+	Lost  bool   // and nothing can be added
 	Files []fileLine
 	Eggs  *clutch
 	Offer bool // of the card for the fridge
@@ -84,7 +85,7 @@ func (q *request) ownThings(patience time.Duration) (t things) {
 	b := q.beginning(t)
 	b.Connected = files.Top.Props[space.AppProp] != nil
 	t.Eggs = b.eggs(q.Words)
-	t.Offer = t.Eggs == nil && b.Friend && files.Top.Props[offeredProp] == nil
+	t.Offer = t.Eggs == nil && b.Friend && !b.Unkept && files.Top.Props[offeredProp] == nil
 	return t
 }
 
@@ -104,7 +105,8 @@ func (q *request) beginning(t things) beginning {
 		b.Age = q.cfg.Now().Sub(timeOf(own.Created))
 	}
 	if r, ok := q.report(); ok {
-		b.Spread = r.Spread(q.Who.Name)
+		own, _ := r.Space(q.Who.Name)
+		b.Spread, b.Unkept = r.Spread(q.Who.Name), q.isOut() || len(own.Going) > 0 || own.Last != ""
 	}
 	return b
 }
@@ -120,7 +122,7 @@ func (q *request) noThings(why error) things {
 		return things{Wait: q.Say("home.coming")}
 	}
 	if errors.Is(why, space.ErrLost) {
-		return things{Wait: q.Say("going.home")}
+		return things{Wait: q.Say("going.home"), Lost: true}
 	}
 	return things{Wait: q.Say("home.away")}
 }

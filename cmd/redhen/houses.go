@@ -27,7 +27,7 @@ func tellHouses(w io.Writer, r status.Report) {
 		fmt.Fprintf(w, "%s: %s\n", h.Name, h.Reached.Words)
 		for _, b := range h.Boxes {
 			fmt.Fprintf(w, "    %s, kept by %s", b.Name, b.Keeper)
-			if b.Known {
+			if b.Measured() {
 				fmt.Fprintf(w, ", %s", status.Bytes(b.Used))
 			}
 			if b.Check != nil {

@@ -20,6 +20,8 @@ const (
 	drawWidth = 360.0
 	houseSize = 64.0 // width of a house of a small circle
 
+	labelHeight = 46.0 // from the ground of a house to below its two lines
+
 	// How wide a letter is in a broad font: of the name of a house, and of the line below.
 	nameLetter, howLetter = 10.0, 7.0
 )
@@ -122,7 +124,22 @@ func drawLink(b *strings.Builder, houses []drawnHouse, i int) {
 			}
 		}
 	}
-	fmt.Fprintf(b, `<path class="%s" d="M%.1f %.1fL%.1f %.1f"/>`, class, from.x, from.y, to.x, to.y)
+	x1, y1 := from.towards(to)
+	x2, y2 := to.towards(from)
+	fmt.Fprintf(b, `<path class="%s" d="M%.1f %.1fL%.1f %.1f"/>`, class, x1, y1, x2, y2)
+}
+
+// towards is where a link to another house begins: behind this one, or below its label where it would run through that.
+func (h drawnHouse) towards(other drawnHouse) (x, y float64) {
+	drop := h.size*33/64 + labelHeight
+	if other.y-h.y <= drop {
+		return h.x, h.y
+	}
+	aside := (other.x - h.x) * drop / (other.y - h.y)
+	if math.Abs(aside) > nameLetter*float64(columns(short(h.Name, 16)))/2 {
+		return h.x, h.y
+	}
+	return h.x + aside, h.y + drop
 }
 
 // drawHouse draws one house: lit while it is in reach, its eggs before the door.

@@ -71,10 +71,12 @@ func (p place) backToPage(dir, by, value string, n page.Note) error {
 
 // keptWords says in how many houses a write is.
 func (p place) keptWords(kept int) string {
-	if r, err := p.cfg.Status.Report(p.R.Context()); err == nil && kept <= 1 {
-		if s, ok := r.Space(p.space); ok && s.Possible <= 1 {
-			return p.Say("kept.here") // on its way to nobody
-		}
+	r, _ := p.cfg.Status.Report(p.R.Context()) // an empty one has no spaces
+	switch s, ok := r.Space(p.space); {
+	case s.Ending:
+		return p.Say("kept.for-now")
+	case ok && kept <= 1 && s.Possible <= 1:
+		return p.Say("kept.here") // on its way to nobody
 	}
 	return p.Say("kept", "n", max(kept, 1))
 }

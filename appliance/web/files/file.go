@@ -94,6 +94,8 @@ func (p place) kept(s status.Space) string {
 	switch {
 	case !s.Known:
 		return p.Say("kept.unknown")
+	case s.Ending:
+		return p.Say("kept.ending")
 	case s.Waiting > 0 && s.Crowded():
 		return p.Say("kept.no-room", "n", s.Waiting)
 	case s.Last != "":

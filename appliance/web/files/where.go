@@ -17,6 +17,7 @@ type whereBody struct {
 	Drawing template.HTML
 	Rows    []whereRow
 	Growing bool // it is on its way to more houses
+	Ending  bool // all its copies are to go
 }
 
 type whereRow struct {
@@ -47,7 +48,7 @@ func (p place) where() (b whereBody) {
 		b.Words = p.Say("kept.unknown")
 		return b
 	}
-	b.Known, b.Growing = true, !s.Complete()
+	b.Known, b.Growing, b.Ending = true, !s.Complete(), s.Ending
 	b.Drawing = drawing.Space(r, s, p.Words)
 	for _, h := range r.Houses {
 		if row, ok := p.whereRow(s, h); ok {

@@ -31,7 +31,7 @@ func Calls(q *page.Request, r status.Report) (list []Call) {
 	}
 	for _, s := range r.Spaces {
 		if g, ok := atOwnBox(q, s); ok && s.Ending && !s.Concerns(q.Who.Name) {
-			list = join(list, s, keeperCall(q, g))
+			list = join(list, s, keeperCall(q, s, g))
 		}
 	}
 	for i, c := range list {
@@ -137,8 +137,12 @@ func keeps(q *page.Request, box ident.BoxID) bool {
 	return b.Keeper == q.Who.Account
 }
 
-func keeperCall(q *page.Request, g status.Going) Call {
-	c := Call{Head: "going.keeper.head", Text: q.Say("going.keeper", "when", g.When(q.Words)), Path: "/box", Button: q.Say("box.title"), Says: status.CodeLastNotice}
+func keeperCall(q *page.Request, s status.Space, g status.Going) Call {
+	head, text := "going.keeper.head", "going.keeper"
+	if len(s.Going) > 1 {
+		head, text = "going.keeper.among.head", "going.keeper.among"
+	}
+	c := Call{Head: head, Text: q.Say(text, "when", g.When(q.Words)), Path: "/box", Button: q.Say("box.title"), Says: status.CodeLastNotice}
 	if g.Box != q.Box { // only at the box itself can anybody be ticked
 		c.Path, c.Button, c.Says = status.FaultsPath, q.Say("home.do.help"), ""
 	}
@@ -154,6 +158,8 @@ func Beside(q *page.Request, r status.Report, who ident.AccountID) (text string)
 		case s.Lost && len(s.Staying) == 0 && text == "":
 			text = q.Say("going.box.lost", "spaces", s.Title)
 		case i < 0:
+		case s.Ending && len(s.Going) > 1:
+			return q.Say("going.box.last.among", "spaces", s.Title, "when", s.Going[i].When(q.Words))
 		case s.Ending:
 			return q.Say("going.box.last", "spaces", s.Title, "when", s.Going[i].When(q.Words))
 		case text == "":

@@ -27,6 +27,8 @@ type Proof interface {
 type Pages struct {
 	Torch *torch.Torch
 	Proof Proof
+	// Terminal: this box is a program on somebody's computer, where a command shows the code.
+	Terminal bool
 }
 
 // Routes lists what people who are logged in may open, and send.

@@ -1,6 +1,7 @@
 package keepers
 
 import (
+	"errors"
 	"slices"
 
 	"redhen/appliance/torch"
@@ -14,6 +15,7 @@ type wordBody struct {
 	Login    string
 	Form     bool   // it can be done here
 	Code     bool   // with the code of the box
+	Terminal bool   // which a command shows
 	SetAgain bool   // the way is a password that is set at the box
 	Other    string // heads that way where it is only another one
 	Matter   string // what waits
@@ -75,6 +77,8 @@ func (p *Pages) showWord(q *page.Request, f *page.Form) error {
 		body.Then = q.Say("torch.word.then", "n", len(w.Witnesses), "names", torch.Names(q.Words, w.Witnesses))
 	}
 	switch {
+	case body.Code && body.Form && p.Terminal:
+		body.Terminal, body.Next, body.Other = true, q.Say("torch.next.terminal"), q.Say("torch.word.other")
 	case w.Step == torch.AtTheBox:
 		body.Other = q.Say("torch.word.blind")
 	case w.Step == torch.Waits && w.Helper.ID != "":
@@ -106,7 +110,11 @@ func (p *Pages) regain(q *page.Request) error {
 		return p.showWord(q, f)
 	}
 	if byCode {
-		if err := p.Proof.Check(q.From(), f.Get("code")); err != nil {
+		switch err := p.Proof.Check(q.From(), f.Get("code")); {
+		case p.Terminal && errors.Is(err, page.ErrCode):
+			f.Wrong("code", "torch.word.wrong", "command", q.Say("torch.word.linux.line"))
+			return p.showWord(q, f)
+		case err != nil:
 			return again(q, f, err, p.showWord)
 		}
 	}
