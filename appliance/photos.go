@@ -70,5 +70,5 @@ func holders(v directory.View, id ident.ShardID) (boxes []ident.BoxID) {
 
 // View returns one that only reads.
 func (p placed) View(id ident.ShardID) *space.FS {
-	return space.New(space.Config{Store: store{Space: p.Space(id)}, ReadOnly: true})
+	return space.New(space.Config{Store: store{Space: p.Space(id), node: p.Node}, ReadOnly: true})
 }

@@ -40,7 +40,7 @@ func (s spaces) albums() album.Albums { return album.Albums{Circle: s.node, Whol
 
 func (a *Appliance) trash() trash.Trash {
 	open := func(sp directory.Space) trash.Store {
-		whole := store{Space: a.node.Space(sp.ID)}
+		whole := store{Space: a.node.Space(sp.ID), node: a.node}
 		if sp.Name == directory.AlbumName(sp.ID) {
 			return weighed{album.Files(whole), whole}
 		}
@@ -121,7 +121,7 @@ func (s spaces) view(find finder, as func(directory.Space) (ident.AccountID, dir
 // whole describes a view of all that is in a space, with every right.
 func (s spaces) whole(sp directory.Space, who ident.AccountID) space.Config {
 	files := s.node.Space(sp.ID)
-	st := heldStore{store{files, who}, s}
+	st := heldStore{store{files, s.node, who}, s}
 	return space.Config{Store: st, Fits: st.fits, Account: who, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)}
 }
 
@@ -177,6 +177,7 @@ func (s heldStore) Holds(ctx context.Context, c manifest.Content) bool {
 // store is a space of the node with the errors that the doors know.
 type store struct {
 	*raftnode.Space
+	node   *raftnode.Node
 	author ident.AccountID // whose removed files make room for an upload
 }
 
@@ -212,79 +213,95 @@ func whyFull(err error) error {
 // Weigh says what ends with removed files.
 func (s store) Weigh(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Print, int64, error) {
 	contents, frees, err := s.Space.Weigh(ctx, nodes)
-	return contents, frees, known(err)
+	return contents, frees, s.known(err)
 }
 
 // Write carries an operation out.
 func (s store) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
 	out, kept, err := s.Space.Write(ctx, author, op, insist)
-	return out, kept, known(err)
+	return out, kept, s.known(err)
 }
 
 // Stat returns what stands at a path.
 func (s store) Stat(ctx context.Context, path string) (catalog.Entry, error) {
 	e, err := s.Space.Stat(ctx, path)
-	return e, known(err)
+	return e, s.known(err)
 }
 
 // List returns some entries of a directory.
 func (s store) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	list, err := s.Space.List(ctx, path, from, limit)
-	return list, known(err)
+	return list, s.known(err)
 }
 
 // Named returns what is in the way of a name.
 func (s store) Named(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	e, err := s.Space.Named(ctx, dir, name)
-	return e, known(err)
+	return e, s.known(err)
 }
 
 // Rules tells by which rules the space is kept.
 func (s store) Rules(ctx context.Context) (catalog.Rules, error) {
 	rules, err := s.Space.Rules(ctx)
-	return rules, known(err)
+	return rules, s.known(err)
 }
 
 // Versions returns the kept versions of a file.
 func (s store) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	list, err := s.Space.Versions(ctx, path)
-	return list, known(err)
+	return list, s.known(err)
 }
 
 // Removed returns some of what was removed.
 func (s store) Removed(ctx context.Context, from string, limit int) ([]catalog.Removed, error) {
 	list, err := s.Space.Removed(ctx, from, limit)
-	return list, known(err)
+	return list, s.known(err)
 }
 
 // Locks returns the locks in force.
 func (s store) Locks(ctx context.Context) ([]catalog.Lock, error) {
 	list, err := s.Space.Locks(ctx)
-	return list, known(err)
+	return list, s.known(err)
 }
 
 // Search returns entries whose names have all words of a text.
 func (s store) Search(ctx context.Context, text string, limit int) ([]catalog.Found, bool, error) {
 	list, more, err := s.Space.Search(ctx, text, limit)
-	return list, more, known(err)
+	return list, more, s.known(err)
 }
 
 // Find returns entries by their kind and time.
 func (s store) Find(ctx context.Context, path string, q catalog.Query, limit int) ([]catalog.Found, bool, error) {
 	list, more, err := s.Space.Find(ctx, path, q, limit)
-	return list, more, known(err)
+	return list, more, s.known(err)
 }
 
 // Locate returns the entry whose node begins with some bytes.
 func (s store) Locate(ctx context.Context, prefix []byte) (catalog.Found, error) {
 	found, err := s.Space.Locate(ctx, prefix)
-	return found, known(err)
+	return found, s.known(err)
 }
 
 // Size returns the bytes below a path.
 func (s store) Size(ctx context.Context, path string) (int64, error) {
 	size, err := s.Space.Size(ctx, path)
-	return size, known(err)
+	return size, s.known(err)
+}
+
+// known tells a space that stayed with the other side of a parting from one that is lost.
+func (s store) known(err error) error {
+	if errors.Is(err, raftnode.ErrLost) && withOtherSide(s.node, s.Shard()) {
+		return fmt.Errorf("%w: %w", space.ErrOtherSide, err)
+	}
+	return known(err)
+}
+
+func withOtherSide(node *raftnode.Node, id ident.ShardID) (is bool) {
+	_ = node.Directory(func(v directory.View) error { // without a circle there is no other side
+		is = len(v.WithOthers(id)) > 0
+		return nil
+	})
+	return is
 }
 
 // known adds to an error of the node what the doors call it.

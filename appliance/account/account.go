@@ -145,7 +145,7 @@ func New(cfg Config) (*Accounts, error) {
 // knows. The errors are
 // ErrWrong, *SlowError, ErrBusy, ctx's, or the directory's.
 func (a *Accounts) Login(ctx context.Context, name, password string) (token string, s Session, err error) {
-	person, err := a.check(ctx, name, password)
+	person, err := a.check(ctx, name, password, holderFirst)
 	if err != nil {
 		return "", Session{}, err
 	}
@@ -174,7 +174,7 @@ func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (id
 		}
 		return person.ID, nil
 	}
-	person, err := a.check(ctx, name, password)
+	person, err := a.check(ctx, name, password, asEverHere)
 	return person.ID, err
 }
 

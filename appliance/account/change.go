@@ -133,7 +133,7 @@ func (a *Accounts) checkID(ctx context.Context, id ident.AccountID, password str
 	if err != nil {
 		return directory.Account{}, err
 	}
-	if person, err = a.check(ctx, person.Name, password); err == nil {
+	if person, err = a.checkOne(ctx, person.Name, password); err == nil {
 		a.cfg.Seen(id)
 	}
 	return person, err

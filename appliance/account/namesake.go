@@ -3,6 +3,7 @@ package account
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -31,14 +32,28 @@ func (a *Accounts) Namesakes(name string) (logins []string) {
 	return logins
 }
 
+// precedence says whom a name opens where two have the same password, too.
+type precedence int
+
+const (
+	// holderFirst is for people, who can read a page: who has the name now gets their own account at every box.
+	holderFirst precedence = iota
+	// asEverHere is for programs, which must not go on with another's files: whom it always meant at this box.
+	asEverHere
+)
+
 // check finds the account and checks its own password.
-func (a *Accounts) check(ctx context.Context, name, password string) (directory.Account, error) {
+func (a *Accounts) check(ctx context.Context, name, password string, first precedence) (directory.Account, error) {
 	if len(name) > maxPassword {
 		return directory.Account{}, ErrWrong
 	}
 	people := a.meant(name)
 	if len(people) == 0 {
 		return a.checkOne(ctx, name, password)
+	}
+	holds := func(p directory.Account) bool { return p.Name == CleanName(bare(name)) }
+	if i := slices.IndexFunc(people, holds); i > 0 && first == holderFirst {
+		people = slices.Concat(people[i:i+1], people[:i], people[i+1:])
 	}
 	last := ErrWrong
 	for _, p := range people {
@@ -51,6 +66,15 @@ func (a *Accounts) check(ctx context.Context, name, password string) (directory.
 		}
 	}
 	return directory.Account{}, last
+}
+
+// Confirm checks, by a login such as Accounts.Login, that a password is that of whoever has the session, and not a namesake's.
+func (s Session) Confirm(ctx context.Context, login func(ctx context.Context, name, password string) (string, Session, error), password string) error {
+	_, opened, err := login(ctx, s.Name, password)
+	if err == nil && opened.Account != s.Account {
+		return ErrWrong
+	}
+	return err
 }
 
 // namesakeWith returns which of those whom a name stands for has the password of a device.

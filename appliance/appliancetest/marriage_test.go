@@ -114,6 +114,9 @@ func proposes(w *appliancetest.World, comes, stays *appliancetest.Box, invite, s
 	if pictures.FindString(there.Body) != here {
 		w.T.Errorf("other pictures at %s than %s", stays.Name, here)
 	}
+	for _, l := range comes.Marriage().Standing().Engagement.Outlook.Logins {
+		there.Says("who comes with it will log in as " + l.Now)
+	}
 	host.Posts("/invite/circle/answer", "which", string(comes.ID()), "say", say)
 }
 
@@ -143,6 +146,8 @@ func TestTwoFriendsMarryTheirCircles(t *testing.T) {
 		oak := ownCircle(w, "oak", "Home", "Hens", "ada", w.Net.Spot())
 		mill := ownCircle(w, "mill", "Home", "Ducks", "bert", w.Net.Router(p2ptest.PortRestricted).Spot())
 		oak.AddAccount("robin")
+		oak.AddAccount("dora")
+		mill.AddAccount("dora") // with the same password
 		theirRobin := circle.Person{Login: "robin", FullName: "Robin Duck", Password: "a pond in the rain"}
 		robin, err := mill.Circle().AddAccount(t.Context(), accountIDAt(t, mill, "bert"), theirRobin)
 		if err != nil {
@@ -176,6 +181,10 @@ func TestTwoFriendsMarryTheirCircles(t *testing.T) {
 		mill.Holds("bert", "/ducks.jpg", photo)
 		w.AwaitComplete(2, 3*time.Minute)
 		mill.Holds("ada", "/hens.jpg", random(2, 300_000))
+		visits(w, mill, "dora").Opens("/").Says("Somebody else was called dora, too", "log out, and in as dora2")
+		if _, err := oak.Accounts().ChangePassword(t.Context(), accountIDAt(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrong) {
+			t.Errorf("one Robin's password counts for the other: %v", err)
+		}
 
 		mill.Burn()
 		time.Sleep(15 * time.Second)
@@ -349,7 +358,7 @@ func TestTwoSidesMarryAgain(t *testing.T) {
 		mill.Write("zoe", "/ducks.jpg", random(3, 100_000))
 
 		invite := oak.Invite()
-		visits(w, mill, "bert").Posts("/circle/join", "ticket", invite).Says("You were one circle before")
+		visits(w, mill, "bert").Posts("/circle/join", "ticket", invite).Says("You were one circle before", "is then removed on both", "Choices of a side end")
 		proposes(w, mill, oak, invite, "yes")
 		followsInto(w, mill, oak)
 		mill.Holds("zoe", "/ducks.jpg", random(3, 100_000))
@@ -359,6 +368,9 @@ func TestTwoSidesMarryAgain(t *testing.T) {
 			}
 		}
 		w.AwaitComplete(2, 3*time.Minute)
+		for _, b := range []*appliancetest.Box{oak, mill} {
+			visits(w, b, "zoe").Opens("/").Says("The two sides are one circle again", "Removed files")
+		}
 		if people, _ := oak.Circle().Accounts(); len(people) != 3 {
 			t.Errorf("%d people, want each once", len(people))
 		}

@@ -152,6 +152,7 @@ func TestFourHousesGoSeparateWays(t *testing.T) {
 
 		v.awaits(anna, "/", "This box and Henhouse go separate ways.")
 		mill.Write("robin", "/between.txt", []byte("while it is out"))
+		anna.opens("/files/anna").says("This box is on its own. What you add here stays in this house only.")
 		anna.signs("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).says("Bantams has begun")
 		v.startsAgain(oak)
 		v.keeps(oak, "/went.txt", 2)
@@ -165,6 +166,8 @@ func TestFourHousesGoSeparateWays(t *testing.T) {
 			}
 		}
 		v.logsIn(mill, "anna").opens("/").says("This circle has parted from Ash Lane and Elm Lane.")
+
+		v.logsIn(elm, "cleo").opens("/circle").says("parted as friends", "Become one again")
 
 		here, there := v.logsIn(oak, "robin"), v.logsIn(elm, "robin")
 		here.posts("/me/side", "stay", "2", "password", "not the password").says("That is not your password")
@@ -329,6 +332,9 @@ func TestHousesThatAreLetGoFindTogether(t *testing.T) {
 		if r, err := ash.Watch().Report(v.t.Context()); err != nil || r.Safe != status.Yes {
 			v.t.Errorf("the new circle says %q, %v", r.Sentence, err)
 		}
+		visiting.opens("/").says("Nothing can be shown here: your files are on the other side.")
+		visiting.opens("/files/anna").says("These files stayed with the other side", "Nothing is lost")
+		v.logsIn(mill, "anna").opens("/").says("Your files are on this side only")
 		visiting.opens("/lost/anna").says("They stayed with Mill Lane and Oak Lane")
 		visiting.posts("/lost/anna").says("It has begun anew")
 		ash.Write("anna", "/new.txt", []byte("on this side, too"))

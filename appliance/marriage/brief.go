@@ -36,9 +36,7 @@ func (r *Registry) Brief(w *words.Words, o directory.Outlook, reader ident.Accou
 			Names:  append(loginLines(w, v, o.Logins), placeLines(w, mine, o)...),
 			Behind: r.leftLines(w, v, people),
 		}
-		if o.Twins > 0 {
-			b.Happens = append(b.Happens, w.Say("marry.twins"))
-		}
+		b.Happens = append(b.Happens, twinLines(w, o)...)
 		e, _ := v.Engagement()
 		others := slices.DeleteFunc(e.Undecided(mine), func(b roster.Box) bool { return b.Keeper == reader })
 		if len(others) > 0 {
@@ -47,6 +45,14 @@ func (r *Registry) Brief(w *words.Words, o directory.Outlook, reader ident.Accou
 		return nil
 	})
 	return b, err
+}
+
+// twinLines say what it means that the two were one circle before, if they were.
+func twinLines(w *words.Words, o directory.Outlook) []string {
+	if o.Twins == 0 {
+		return nil
+	}
+	return []string{w.Say("marry.twins"), w.Say("marry.twins.removed"), w.Say("marry.twins.sides")}
 }
 
 func namesOf(people []directory.Account) (names []string) {
@@ -116,10 +122,10 @@ func (s Suitor) Say(w *words.Words) (head string, lines []string) {
 		w.Say("marry.suitor.name", "ours", s.Outlook.Name),
 		w.Say("marry.suitor.read", "keepers", w.List(s.Keepers)),
 	}
-	if s.Outlook.Twins > 0 {
-		lines = append(lines, w.Say("marry.twins"))
+	for _, l := range s.Outlook.Logins {
+		lines = append(lines, w.Say("marry.suitor.login", "was", l.Was, "now", l.Now))
 	}
-	return w.Say("marry.suitor", "theirs", s.Circle), lines
+	return w.Say("marry.suitor", "theirs", s.Circle), append(lines, twinLines(w, s.Outlook)...)
 }
 
 // Tell says how it stands, to one of the circle's people: a heading, and sentences. Both are empty while Single.

@@ -45,6 +45,8 @@ var (
 	ErrUnreachable = errors.New("no copy in reach")
 	// ErrLost: nor will one, since no house has a copy. Its status is never one that a program takes for a removal.
 	ErrLost = fmt.Errorf("%w: lost", ErrUnreachable)
+	// ErrOtherSide: no house of this circle has one, but the other side of a parting does.
+	ErrOtherSide = fmt.Errorf("%w here: with the other side", ErrLost)
 	// ErrBehind: this box may lack what the program that asks has seen at another.
 	ErrBehind = errors.New("may be behind")
 	// ErrUnsettled: it is kept in this house alone, and the program must not count on it yet.
@@ -154,6 +156,7 @@ func troubles() []trouble {
 		{ErrFull, http.StatusInsufficientStorage, "full"},
 		{ErrNeedsHouse, http.StatusServiceUnavailable, "needs-house"},
 		{ErrListDamaged, http.StatusServiceUnavailable, "list-damaged"},
+		{ErrOtherSide, http.StatusServiceUnavailable, "other-side"},
 		{ErrLost, http.StatusServiceUnavailable, "lost"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
 		{ErrBehind, http.StatusServiceUnavailable, "behind"},

@@ -152,6 +152,9 @@ type keptSpace struct {
 // Mine is the calm line about the files in the space of a name, for whoever they belong to.
 // keeper: that person keeps a box. Who has no space reads how everybody's are kept.
 func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
+	if r.IsOut() {
+		return Calm{Egg: DashedEgg, Text: w.Say("out.calm")}
+	}
 	if c, ok := r.calmBehind(w, name); ok {
 		return c
 	}

@@ -14,6 +14,11 @@ type Out struct {
 	Stolen bool
 }
 
+// IsOut reports whether the report is that of such a box: nothing goes from it to other houses.
+func (r Report) IsOut() bool {
+	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == CodeOut })
+}
+
 func findOut(s *scene) []finding {
 	if s.Out == nil {
 		return nil

@@ -103,8 +103,7 @@ func (q *request) othersCanSay(than ident.AccountID) bool {
 
 // stillHere makes sure, by the password in the form, that whoever is logged in is at this screen.
 func (q *request) stillHere(f *page.Form) error {
-	_, _, err := q.cfg.Sessions.Login(q.R.Context(), q.Who.Name, f.Get("password"))
-	return err
+	return q.Who.Confirm(q.R.Context(), q.cfg.Sessions.Login, f.Get("password"))
 }
 
 // help makes the link, once the keeper has proved to be at this screen.

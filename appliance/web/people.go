@@ -55,6 +55,7 @@ type boxLine struct {
 type formerBox struct {
 	ID                 ident.BoxID
 	Name, House, Since string // Name is empty where the box bears that of its house
+	Parted             bool
 }
 
 // formerBoxes lists those that left and are not marked as stolen, the last first.
@@ -66,7 +67,7 @@ func (q *request) formerBoxes() (list []formerBox) {
 	slices.SortStableFunc(left, func(a, b roster.Box) int { return cmp.Compare(b.Rev, a.Rev) })
 	for _, b := range left {
 		h, _ := r.House(b.House)
-		f := formerBox{ID: b.ID, House: h.Name, Since: q.When(time.UnixMilli(b.Until))}
+		f := formerBox{ID: b.ID, House: h.Name, Since: q.When(time.UnixMilli(b.Until)), Parted: b.Status == roster.StatusParted}
 		if b.Name != h.Name {
 			f.Name = b.Name
 		}

@@ -60,8 +60,8 @@ func (q *request) orphans() []deed {
 }
 
 func (q *request) ownThings(patience time.Duration) (t things) {
-	if q.ownIsLost() { // what was seen last is remembered, and would be shown
-		return q.noThings(space.ErrLost)
+	if why := q.ownIsLost(); why != nil { // what was seen last is remembered, and would be shown
+		return q.noThings(why)
 	}
 	ctx, end := context.WithTimeout(q.R.Context(), patience)
 	defer end()
@@ -111,15 +111,24 @@ func (q *request) beginning(t things) beginning {
 	return b
 }
 
-func (q *request) ownIsLost() bool {
+// ownIsLost says why no house of the circle has the files of whoever looks; nil if one has.
+func (q *request) ownIsLost() error {
 	r, _ := q.report() // an empty one has no spaces
-	s, _ := r.Space(q.Who.Name)
-	return s.Lost
+	switch s, _ := r.Space(q.Who.Name); {
+	case len(s.With) > 0:
+		return space.ErrOtherSide
+	case s.Lost:
+		return space.ErrLost
+	}
+	return nil
 }
 
 func (q *request) noThings(why error) things {
 	if errors.Is(why, context.DeadlineExceeded) {
 		return things{Wait: q.Say("home.coming")}
+	}
+	if errors.Is(why, space.ErrOtherSide) {
+		return things{Wait: q.Say("behind.home")}
 	}
 	if errors.Is(why, space.ErrLost) {
 		return things{Wait: q.Say("going.home"), Lost: true}

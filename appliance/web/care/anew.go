@@ -46,7 +46,7 @@ func (p *Pages) eraseAll(q *page.Request, f *page.Form) error {
 		f.Wrong("box-name", "retire.name", "box", q.ThisBox().Box)
 		return again(f)
 	}
-	if _, _, err := p.Sessions.Login(q.R.Context(), q.Who.Name, f.Get("password")); err != nil {
+	if err := q.Who.Confirm(q.R.Context(), p.Sessions.Login, f.Get("password")); err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
 	return p.Erase(q)

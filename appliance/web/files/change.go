@@ -75,7 +75,7 @@ func (p place) keptWords(kept int) string {
 	switch s, ok := r.Space(p.space); {
 	case s.Ending:
 		return p.Say("kept.for-now")
-	case ok && kept <= 1 && s.Possible <= 1:
+	case r.IsOut(), ok && kept <= 1 && s.Possible <= 1:
 		return p.Say("kept.here") // on its way to nobody
 	}
 	return p.Say("kept", "n", max(kept, 1))

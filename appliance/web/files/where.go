@@ -36,6 +36,9 @@ func (p place) where() (b whereBody) {
 		return b
 	}
 	switch broken := r.Broken(p.space); {
+	case r.IsOut():
+		b.Words = p.Say("out.where")
+		return b
 	case slices.Contains(broken, strings.TrimPrefix(p.path, "/")):
 		b.Words = p.Say("where.lost")
 		return b

@@ -134,5 +134,16 @@ func (p *Pages) Calls(q *page.Request) (list []Call) {
 	if l, ok := p.Registry.NewLogin(q.Who.Account); ok {
 		list = append(list, Call{"login " + l.Now, q.Say("marry.yours", "now", l.Now), q.Say("marry.yours.text", "was", l.Was, "now", l.Now), "/me", q.Say("marry.yours.link")})
 	}
+	return append(list, newsCalls(q, p.Registry.News(q.Who.Account))...)
+}
+
+func newsCalls(q *page.Request, n marriage.News) (list []Call) {
+	for _, o := range n.Namesakes {
+		names := []any{"was", o.Was, "now", o.Now, "theirs", o.Circle}
+		list = append(list, Call{"namesake " + o.Now, q.Say("marry.namesake", names...), q.Say("marry.namesake.text", names...), "/me#password", q.Say("me.password")})
+	}
+	if n.Again {
+		list = append(list, Call{"one again", q.Say("marry.again"), q.Say("marry.again.text"), "/removed/" + url.PathEscape(q.Who.Name), q.Say("removed.title")})
+	}
 	return list
 }

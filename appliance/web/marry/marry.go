@@ -47,6 +47,7 @@ type Telling interface {
 	Brief(w *words.Words, o directory.Outlook, reader ident.AccountID) (marriage.Brief, error)
 	Tell(w *words.Words, s marriage.Standing, reader ident.AccountID) (head string, lines []string)
 	NewLogin(who ident.AccountID) (directory.Login, bool)
+	News(who ident.AccountID) marriage.News
 }
 
 var _ Registry = (*marriage.Registry)(nil)

@@ -160,7 +160,7 @@ func (p *Pages) beginAnew(q *page.Request) error {
 		f.Wrong("box-name", "retire.name", "box", q.ThisBox().Box)
 		return again(f)
 	}
-	if _, _, err := p.Passwords.Login(q.R.Context(), q.Who.Name, f.Get("password")); err != nil {
+	if err := q.Who.Confirm(q.R.Context(), p.Passwords.Login, f.Get("password")); err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
 	return p.Anew(q)
