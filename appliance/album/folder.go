@@ -22,7 +22,7 @@ func nameFolders(list []Album, login string) {
 	fold := cases.Fold()
 	taken := map[string]bool{fold.String(login): true}
 	for i, a := range list {
-		plain := folderOf(a.Title)
+		plain := FolderOf(a.Title)
 		name := plain
 		for digits := 4; taken[fold.String(name)]; digits += 4 {
 			name = fmt.Sprintf("%s (%.*s)", plain, digits, a.ID.String()+strings.Repeat("0", digits))
@@ -31,8 +31,8 @@ func nameFolders(list []Album, login string) {
 	}
 }
 
-// folderOf returns a title as a name that every system allows, and none hides.
-func folderOf(title string) string {
+// FolderOf returns a title as a name that every system allows, and none hides.
+func FolderOf(title string) string {
 	name := strings.Map(func(r rune) rune {
 		switch {
 		case strings.ContainsRune(`<>:"/\|?*`, r):

@@ -139,7 +139,7 @@ func (g guard) moves(ctx context.Context, op *catalog.Op) error {
 func (g guard) own(ctx context.Context, node catalog.NodeID) (catalog.Found, error) {
 	found, err := g.Locate(ctx, node[:])
 	if err == nil && (node == catalog.Root || found.Entry.Author != g.who) {
-		err = space.ErrReadOnly
+		err = space.ErrNotOwn
 	}
 	return found, err
 }
@@ -162,7 +162,7 @@ func (g guard) ownBelow(ctx context.Context, dir string) error {
 		list, err := g.List(ctx, dir, from, page)
 		for _, e := range list {
 			if from = e.Name; e.Author != g.who {
-				return space.ErrReadOnly
+				return space.ErrNotOwn
 			}
 			if e.IsDir && err == nil {
 				err = g.ownBelow(ctx, path.Join(dir, e.Name))

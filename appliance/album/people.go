@@ -3,6 +3,7 @@ package album
 import (
 	"context"
 	"slices"
+	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/space"
@@ -74,4 +75,17 @@ func (s Albums) Adopt(ctx context.Context, name string, to ident.AccountID) erro
 		return err
 	}
 	return s.decide(ctx, directory.Command{SetOwner: &directory.SetOwner{Space: a.ID, Owner: to}})
+}
+
+// OpenLinks counts the links to an album, or to something in it, whose end has not come.
+func (s Albums) OpenLinks(a Album, now time.Time) (n int, err error) {
+	err = s.Circle.Directory(func(v directory.View) error {
+		for _, k := range v.Links(a.ID) {
+			if !k.Over(now.UnixMilli()) {
+				n++
+			}
+		}
+		return nil
+	})
+	return n, err
 }

@@ -62,6 +62,9 @@ func GuestName(typed string) string {
 // guestProp is a property of a file that a guest sent: the link and the guest, neither by what opens anything.
 const guestProp = "redhen:guest"
 
+// FromProp is a property of a file that a guest sent: their name, wherever it is moved.
+const FromProp = "redhen:from"
+
 func (v *Visit) linkMark() string { return hex.EncodeToString(v.Hash[:8]) + " " }
 
 func (v *Visit) mark() string {
@@ -217,5 +220,5 @@ func (g gift) Name(ctx context.Context, c manifest.Content) (space.Answer, error
 	if dir, err = g.ArriveFolder(ctx, dir); err != nil {
 		return space.Answer{}, err
 	}
-	return g.ArriveWith(ctx, space.Join(dir, name), c, g.modified, map[string][]byte{guestProp: []byte(g.visit.mark())})
+	return g.ArriveWith(ctx, space.Join(dir, name), c, g.modified, map[string][]byte{guestProp: []byte(g.visit.mark()), FromProp: []byte(g.visit.Guest.Name)})
 }

@@ -116,7 +116,10 @@ func TestGuestsSendTheirPhotos(t *testing.T) {
 		ada := c.oak.LoggedIn("ada")
 		p := ada.Post("/links/ask", "space", c.album)
 		l := made{c.find(p, `>http://localhost(/s/\w+)</textarea>`)[0], p.Path}
-		c.says(ada.Get(l.page+"/cards"), 200, "Send me your photos", l.at)
+		c.says(ada.Get(l.page+"/cards"), 200, "Send me your photos", "Join the Wi-Fi at Oak Street.", l.at)
+		c.says(ada.Get("/links"), 200, "leads to one house alone")
+		c.says(ada.Get("/albums/"+c.album), 200, "A link to it is open")
+		c.says(ada.Get("/albums/"+c.album+"/people"), 200, "A link to it is open", "Its links stop at once")
 		for _, b := range c.Boxes() {
 			sp := c.files(b, c.album).Identity().Shard
 			if slices.ContainsFunc(b.Status().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == sp && s.Replica != 0 }) == (b == dale) {
@@ -167,6 +170,8 @@ func TestGuestsSendTheirPhotos(t *testing.T) {
 		if got := c.has(c.oak); !maps.Equal(got, want) {
 			c.t.Errorf("the album has %v, want %v", got, want)
 		}
+
+		c.says(ada.Get("/photo/"+c.album+"/Aunt%20May/IMG_0001.JPG"), 200, "From Aunt May, by a link", "Wedding <b> / Aunt May")
 
 		const shots = `href="([^"]*/photo/[^"]*)"`
 		hers := c.find(may.Get(l.at), shots)

@@ -99,6 +99,8 @@ type Link struct {
 	// Host is who made it, or has the space since they left; HostName is what people call them.
 	Host     ident.AccountID
 	HostName string
+	// MakerName is what people call who made it, also when they have left.
+	MakerName string
 	// Ending says that it was ended at this box, and the circle has yet to hear of that.
 	Ending bool
 }
@@ -113,7 +115,8 @@ func (l *Links) linkOf(v directory.View, record directory.Link) Link {
 		k.Host = sp.Owner
 	}
 	host, _ := v.Account(k.Host)
-	k.HostName = account.FullName(host)
+	maker, _ := v.Account(record.By)
+	k.HostName, k.MakerName = account.FullName(host), account.FullName(maker)
 	return k
 }
 

@@ -114,6 +114,7 @@ func (l *Links) Make(ctx context.Context, who ident.AccountID, w Wish) (Link, er
 	if err := l.decide(ctx, directory.Command{PutLink: &directory.PutLink{Link: k.Link}}); err != nil && !errors.Is(err, space.ErrExists) {
 		return Link{}, err
 	}
+	_ = heardEverywhere(ctx) // so that no house takes it for unknown; it is made all the same
 	return l.Get(who, k.Hash)
 }
 
@@ -160,10 +161,12 @@ func (l *Links) decide(ctx context.Context, c directory.Command) error {
 	}
 	ctx, end := context.WithTimeout(ctx, decideFor)
 	defer end()
+	asked := time.Now()
 	out, err := l.cfg.Node.Command(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrApart, err)
 	}
+	l.company.answered(asked)
 	switch out.Code {
 	case directory.Done:
 		return nil

@@ -16,6 +16,7 @@ const Alone = time.Hour
 const (
 	fresh      = 500 * time.Millisecond // for so long a visitor is let in by what this box knows, without asking
 	visitWaits = 2 * time.Second        // for the answer
+	restWaits  = 8 * time.Second        // for it, where links would rest without: the houses may be choosing who leads
 	askAgain   = 10 * time.Second       // after none came, visitors do not wait for so long
 	renewEvery = 2 * time.Minute        // without visitors, while there are links
 )
@@ -70,16 +71,27 @@ func (c *company) renew(ctx context.Context) {
 }
 
 func (c *company) ask(ctx context.Context) {
-	asked := time.Now()
-	ctx, end := context.WithTimeout(context.WithoutCancel(ctx), visitWaits)
+	asked, wait := time.Now(), visitWaits
+	if c.rests() {
+		wait = restWaits
+	}
+	ctx, end := context.WithTimeout(context.WithoutCancel(ctx), wait)
 	defer end()
-	answered := !c.cfg.Node.Apart() && c.cfg.Node.Barrier(ctx) == nil
+	if !c.cfg.Node.Apart() && c.cfg.Node.Barrier(ctx) == nil {
+		c.answered(asked)
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if answered {
+	c.failed = time.Now()
+}
+
+// answered notes that this box has all that a majority had decided when something was asked of it.
+func (c *company) answered(asked time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if asked.After(c.sure) {
 		c.sure = asked
-	} else {
-		c.failed = time.Now()
 	}
 }
 

@@ -46,6 +46,24 @@ func TestOfThreeHousesOneBurns(t *testing.T) {
 	})
 }
 
+// Rule: a box that has just made a link has heard a majority, whatever comes of its next question.
+func TestANewLinkDoesNotRest(t *testing.T) {
+	inCircle(t, 2, func(c *circle) {
+		done := make(chan error, 1)
+		go func() {
+			_, err := c.mill.Links().Make(c.t.Context(), c.ada, link.Wish{Terms: link.Terms{Look: true}, Space: c.album, Path: "/", Once: "first"})
+			done <- err
+		}()
+		for list := []link.Link(nil); len(list) == 0 && len(done) == 0; list, _ = c.mill.Links().Of(c.ada) {
+			time.Sleep(5 * time.Millisecond)
+		}
+		c.mill.Spot.Cut(true)
+		if c.must(<-done); c.mill.Links().Rests(c.t.Context()) {
+			c.t.Error("it rests")
+		}
+	})
+}
+
 // Rule: of two houses the one that is left opens a link for an hour, and again when the other is known to be gone.
 func TestOfTwoHousesOneBurns(t *testing.T) {
 	if !*long {

@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/link"
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
+	"redhen/provision/ident"
 	"redhen/raftnode/directory"
 )
 
@@ -81,10 +82,25 @@ func TestWhatAVisitorGets(t *testing.T) {
 			c.t.Error("who may only add reads the key")
 		}
 		c.says(c.oak.Browser().Get(whole.at), 200, "Wedding <b>", "From The person ada")
+		c.outlivesItsMaker(zoe, account.ID)
 		c.must(c.oak.Albums().End(c.t.Context(), c.ada, c.album))
 		c.ended(whole, c.oak)
 		c.keyIsNowhere(whole)
 	})
+}
+
+// outlivesItsMaker: a link of somebody who has left still names them, and not who has the album now.
+func (c *circle) outlivesItsMaker(zoe *appliancetest.Browser, id ident.AccountID) {
+	c.must(c.oak.Albums().Allow(c.t.Context(), c.ada, c.album, directory.Member{Account: id, May: directory.Care}))
+	hers := c.link(zoe)
+	c.says(c.oak.LoggedIn("ada").Get("/circle"), 200, "Leaving the circle?")
+	c.must(c.oak.Circle().RemoveAccount(c.t.Context(), "zoe"))
+	br := c.oak.Browser()
+	p := br.Get(hers.at)
+	c.says(p, 200, "From The person zoe")
+	if name := br.Get(c.find(p, `href="([^"]*/zip/[^"]*)"`)[0]).Header.Get("Content-Disposition"); !strings.Contains(name, "-b-.zip") {
+		c.t.Errorf("the zip is offered as %s", name)
+	}
 }
 
 // tellsNothing: no place, no name but the host's, no heart, no cookie, and nothing that a browser would run.

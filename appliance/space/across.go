@@ -66,8 +66,10 @@ func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOp
 // mayRemove refuses what is, or has in it, what the account may not change.
 func (f *FS) mayRemove(ctx context.Context, p string, e catalog.Entry) error {
 	switch {
-	case !f.MayChange(e.Author):
+	case f.cfg.ReadOnly:
 		return ErrReadOnly
+	case !f.MayChange(e.Author):
+		return ErrNotOwn
 	case !e.IsDir || !f.cfg.OwnOnly:
 		return nil
 	}

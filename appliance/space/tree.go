@@ -76,7 +76,7 @@ func (f *FS) copyOver(ctx context.Context, from string, e catalog.Entry, dst slo
 		return Answer{}, err
 	}
 	if dst.entry != nil && !f.MayChange(dst.entry.Author) { // before any byte is fetched
-		return Answer{}, ErrReadOnly
+		return Answer{}, ErrNotOwn
 	}
 	locks, err := f.Locks(ctx)
 	if err != nil {

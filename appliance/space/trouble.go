@@ -75,6 +75,8 @@ var (
 	ErrCut = errors.New("upload cut short")
 	// ErrReadOnly: the account may read here and not write.
 	ErrReadOnly = errors.New("read only")
+	// ErrNotOwn is ErrReadOnly for an account that may add, and change only what it wrote itself.
+	ErrNotOwn = fmt.Errorf("somebody else's: %w", ErrReadOnly)
 )
 
 // SameNameError is ErrSameName with both names.
@@ -173,6 +175,7 @@ func troubles() []trouble {
 		{ErrTooMany, http.StatusInsufficientStorage, "too-many"},
 		{catalog.ErrInvalid, http.StatusBadRequest, "malformed"},
 		{ErrCut, http.StatusBadRequest, "cut"},
+		{ErrNotOwn, http.StatusForbidden, "not-own"},
 		{ErrReadOnly, http.StatusForbidden, "read-only"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "late"},
 		{context.Canceled, http.StatusServiceUnavailable, "stopped"},

@@ -208,7 +208,7 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 			return Answer{}, ErrIsDirectory
 		}
 		if !f.MayChange(s.entry.Author) {
-			return Answer{}, ErrReadOnly
+			return Answer{}, ErrNotOwn
 		}
 		op.Node, op.Base = s.entry.Node, s.entry.Version
 	}

@@ -97,7 +97,7 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 			if err := a.box().RemoveAccount(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return a.done("%s is removed. The files are kept.", args[0])
+			return a.done("%s is removed. The files are kept. Albums and the links to them stay; links to the person's own files have ended.", args[0])
 		},
 	}
 }

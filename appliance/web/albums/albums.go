@@ -28,6 +28,7 @@ type Pages struct {
 
 	covers  *lately.Reader[cover]
 	tallies *lately.Reader[map[string]album.Tally]
+	others  *lately.Reader[int]
 	brought *lately.Reader[map[string][]string]
 	errands errands
 	making  sync.Mutex // is held while an album of an import is made: a form may come twice
@@ -42,6 +43,7 @@ func New(g *gallery.Pages, ran func() time.Time) *Pages {
 		albums: *g.Albums, gallery: g,
 		covers:  lately.New[cover](ran, 2*rightFor, 4),
 		tallies: lately.New[map[string]album.Tally](ran, rightFor, 4),
+		others:  lately.New[int](ran, rightFor, 4),
 		brought: lately.New[map[string][]string](ran, time.Minute, 10),
 	}
 }

@@ -151,6 +151,8 @@ func TestWhatPeopleDoInAnAlbum(t *testing.T) {
 		bert.has(bert.post(grid+"/mine?photos", "pick", "/b.jpg"), "2 photos")
 		bert.has(bert.post("/albums/show", "photos", "yes", "pick", "/b.jpg", "title", "", "into", name), "already")
 		bert.lacks(bert.get(photo), "Take out")
+		bert.has(bert.get(photo), "From The person ada")
+		mustSayWhoseItIs(t, bert, name)
 		out := bert.post("/photos/several?space="+name, "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "back", grid)
 		bert.has(out, "The photo is taken out", "“a.jpg” stays", "1 photo")
 		bert.Holds("bert", "/b.jpg", shot(2))
@@ -190,7 +192,20 @@ func TestWhatPeopleDoInAnAlbum(t *testing.T) {
 		ada.has(ada.post("/albums/back", "album", name), "“Sea” is back", "2 photos")
 		ada.has(ada.post(grid+"/people", "what", "leave"), "You have left", "No albums yet")
 		carl.has(carl.get(grid), "With The person bert", "2 photos")
+		bert.upload(grid+"/add", "menu.txt", []byte("soup"))
+		carl.comesTo(grid, "and 1 other file")
 	})
+}
+
+// mustSayWhoseItIs: who may add is not told that they may only read.
+func mustSayWhoseItIs(t *testing.T, bert *browser, name string) {
+	acc, _ := bert.Circle().Account("bert")
+	fs, _ := bert.Space(t.Context(), acc.ID, name)
+	_, errRemove := fs.Remove(t.Context(), "/a.jpg", space.WriteOptions{})
+	_, errPut := fs.Put(t.Context(), "/a.jpg", strings.NewReader("other"), space.PutOptions{})
+	for _, err := range []error{errRemove, errPut} {
+		bert.has(space.Explain(err).String(), "only your own")
+	}
 }
 
 // mustHideTalk: hearts and comments are no files of the album, for whoever cares for it either.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/album"
+	"redhen/appliance/kind"
 	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
 	"redhen/appliance/web/files"
@@ -22,7 +23,7 @@ type gridBody struct {
 	Company                 string
 	Adds, Cares             bool
 	First                   bool // the person has no other album
-	Others                  bool // it has files, and none is a photo
+	Others                  int  // files that are no photos
 	Most                    int  // that can be chosen at once
 	Errands                 []page.Note
 }
@@ -36,13 +37,37 @@ func (a *inside) gridBody() (b gridBody, err error) {
 		return b, err
 	}
 	a.mark(b.Months)
-	if b.Count == 0 {
-		size, _ := a.fs.Size(a.R.Context(), "/") // it only chooses between two sentences
-		b.Others = size > 0
-	}
+	b.Others = a.otherFiles()
 	all, err := a.albums.Of(a.Who.Account)
 	b.First = len(all) == 1
 	return b, err
+}
+
+// otherFiles counts the files that the grid does not show, as far as that is known so quickly.
+func (a *inside) otherFiles() int {
+	ctx, end := context.WithTimeout(a.R.Context(), patience)
+	defer end()
+	n, _ := a.others.Of(ctx, a.fs, countOthers) // the next look has them
+	return n
+}
+
+func countOthers(ctx context.Context, fs *space.FS) (n int, _ error) {
+	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
+		list, err := fs.List(ctx, dirs[0])
+		if err != nil {
+			return 0, err
+		}
+		for _, info := range list {
+			switch {
+			case kind.Leftover(info.Name):
+			case info.Dir:
+				dirs = append(dirs, info.Path)
+			case !taken.Is(info.Name):
+				n++
+			}
+		}
+	}
+	return n, nil
 }
 
 // mark puts a sign on the photos that have hearts or comments.

@@ -85,6 +85,7 @@ type peopleBody struct {
 	People        []person
 	Cares, Others bool
 	Alone         bool // nobody else is in it
+	Links         int  // that are open
 }
 
 func (a *inside) peoplePage() error { return a.showPeople(a.NewForm()) }
@@ -92,6 +93,9 @@ func (a *inside) peoplePage() error { return a.showPeople(a.NewForm()) }
 func (a *inside) showPeople(f *page.Form) error {
 	b := peopleBody{AlbumLink: files.LinkTo(a.Album), Name: a.Name, Post: a.home() + "/people", Cares: a.May == directory.Care, Alone: len(a.People) == 1}
 	all, err := a.albums.People()
+	if err == nil {
+		b.Links, err = a.albums.OpenLinks(a.Album, a.Now())
+	}
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (q *request) tiles(list []album.Album) (tiles []Tile) {
 	defer end()
 	people, _ := q.albums.People() // the list came from the same records
 	for _, a := range list {
-		t := Tile{AlbumLink: files.LinkTo(a), Listed: a.Listed, Whose: q.Say("album.from", "name", people.Names[a.Owner])}
+		t := Tile{AlbumLink: files.LinkTo(a), Listed: a.Listed, Whose: q.Say("album.whose", "name", people.Names[a.Owner])}
 		if a.Owner == q.Who.Account {
 			t.Whose = q.gallery.Files.Company(q.Request, a)
 		}

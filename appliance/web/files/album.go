@@ -41,8 +41,20 @@ func (p *Pages) AlbumsCalled(q *page.Request, query string) (list []AlbumLink, _
 	return list, err
 }
 
-// Company says who else is in an album.
+// Company says who else is in an album, and whether links lead into it.
 func (p *Pages) Company(q *page.Request, a album.Album) string {
+	links, _ := p.cfg.Albums.OpenLinks(a, q.Now()) // the album came from the same records
+	switch {
+	case links == 0:
+		return p.others(q, a)
+	case len(a.People) == 1:
+		return q.Say("album.links", "n", links)
+	}
+	return p.others(q, a) + " · " + q.Say("album.links", "n", links)
+}
+
+// others names the people of an album but whoever asks.
+func (p *Pages) others(q *page.Request, a album.Album) string {
 	people, _ := p.cfg.Albums.People() // it was read a moment ago
 	var names []string
 	for _, m := range a.People {

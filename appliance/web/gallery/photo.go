@@ -26,6 +26,7 @@ type photoBody struct {
 	Blank                    bool   // there is no picture of it, and there will be none
 	Newer, Older             *neighbour
 	Words                    string // its caption
+	From                     string // who put it into an album
 	Fixed                    bool   // it is not the person's to change
 	Show, Keep               string // where it is shown to somebody, and kept from an album; one is empty
 	Talk                     *talk  // nil outside of albums
@@ -82,6 +83,9 @@ func (v *view) describe(ph photos.Photo) photoBody {
 	b := photoBody{
 		Shot: v.shot(ph, day), Taken: ph.Taken, Day: day, Name: alphabet.Shown(name), Folder: v.shownPath(dir), Facts: v.facts(ph),
 		Get: v.urlOf("/get", ph.Path), File: v.urlOf("/files", dir) + "?at=" + url.QueryEscape(name), Screen: v.screenOf(ph), Plays: ph.Film && k.Shown(),
+	}
+	if v.album != nil && dir != "/" {
+		b.Folder = v.album.Title + " / " + b.Folder
 	}
 	b.Back = v.within(v.home(), "at", ph.Path) + "#" + b.ID
 	if ph.Printed && k.Media != "image/gif" && k.Media != "image/avif" { // those may be clear, and let it through

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/album"
+	"redhen/appliance/link"
 	"redhen/appliance/photos"
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
@@ -53,10 +54,22 @@ func (v *view) company(ph photos.Photo, b *photoBody) error {
 		return nil
 	}
 	b.Talk, b.Keep = v.talk(info), "/albums/keep"+picked
-	b.Favourite = b.Talk.mine
+	b.Favourite, b.From = b.Talk.mine, v.sender(info)
 	typed, _ := page.Take[refused](v.Shelf, v.Who.Account, v.R.URL.Query().Get("talk"))
 	b.Talk.Open, b.Talk.Typed, b.Talk.Begun, b.Talk.Most = v.R.URL.Query().Has("talk"), string(typed), v.Now().UnixMilli(), album.MaxComment
 	return nil
+}
+
+// sender names who put a file into the album: a guest, or one of its people.
+func (v *view) sender(info space.Info) string {
+	if guest := link.GuestName(string(info.Props[link.FromProp])); guest != "" {
+		return v.Say("album.from.guest", "name", guest)
+	}
+	people, _ := v.Albums.People() // without them it names nobody
+	if name := people.Names[info.Author]; name != "" {
+		return v.Say("album.from", "name", name)
+	}
+	return ""
 }
 
 // talk reads what was said. The photo is shown whether or not that can be.

@@ -117,9 +117,9 @@ func (v *view) line(ctx context.Context, k link.Link) line {
 	for _, fact := range []struct {
 		is  bool
 		key string
-	}{{k.Send, "links.takes"}, {len(k.Password) > 0, "links.locked"}, {k.Places, "links.placed"}, {k.Host != v.Who.Account, "links.by"}} {
+	}{{k.Send, "links.takes"}, {len(k.Password) > 0, "links.locked"}, {k.Places, "links.placed"}, {k.By != v.Who.Account, "links.by"}} {
 		if fact.is {
-			l.Facts = append(l.Facts, v.Say(fact.key, "name", k.HostName))
+			l.Facts = append(l.Facts, v.Say(fact.key, "name", k.MakerName))
 		}
 	}
 	return l
@@ -128,6 +128,7 @@ func (v *view) line(ctx context.Context, k link.Link) line {
 type listBody struct {
 	Lines []line
 	Rests bool
+	Doors Doors
 }
 
 func (v *view) list() error {
@@ -135,7 +136,7 @@ func (v *view) list() error {
 	if err != nil {
 		return err
 	}
-	b := listBody{Rests: len(all) > 0 && v.Links.Rests(v.R.Context())}
+	b := listBody{Doors: v.Doors(v.Request), Rests: len(all) > 0 && v.Links.Rests(v.R.Context())}
 	ctx, end := context.WithTimeout(v.R.Context(), thingFor)
 	defer end()
 	for _, k := range all {
@@ -149,7 +150,7 @@ type oneBody struct {
 	line
 	Terms terms
 	Album string // the page of its album
-	Host  string
+	Maker string
 	// Address is empty where this box cannot tell it.
 	Address string
 	QR      template.HTML
@@ -167,7 +168,7 @@ func (v *view) describe() (b oneBody, err error) {
 	}
 	ctx, end := context.WithTimeout(v.R.Context(), thingFor)
 	defer end()
-	b = oneBody{line: v.line(ctx, k), Terms: v.termsOf(k), Host: k.HostName, House: v.ThisBox().House, Rests: v.Links.Rests(ctx)}
+	b = oneBody{line: v.line(ctx, k), Terms: v.termsOf(k), Maker: k.MakerName, House: v.ThisBox().House, Rests: v.Links.Rests(v.R.Context())}
 	if k.Album != "" && k.Whole() {
 		b.Album = "/albums/" + k.SpaceName
 	}

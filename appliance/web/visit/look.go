@@ -281,7 +281,7 @@ func (v *visit) stage(path string) error {
 	ph := r.at(i)
 	k, _ := kind.OfName(ph.Path)
 	b := stageBody{
-		Shot: v.shot(ph), Below: v.Say("visit.from", "name", v.at.HostName), Back: back, Get: v.urlOf("get", ph.Path), Screen: v.screenOf(ph),
+		Shot: v.shot(ph), Below: v.Say("visit.from", "name", v.at.MakerName), Back: back, Get: v.urlOf("get", ph.Path), Screen: v.screenOf(ph),
 		Plays: ph.Film && k.Shown(), Newer: v.neighbour(r, i-1), Older: v.neighbour(r, i+1),
 	}
 	title := shownName(ph.Path)

@@ -215,10 +215,10 @@ type sheet struct {
 	Stage   *stageBody
 
 	// Set by show.
-	Lang, Base string
-	Host       string // empty until the visitor is let in
-	Who        string // tells the uploads of this link from others in the browser; empty if it takes none
-	Sent       bool
+	Lang, Base  string
+	Host, Maker string // who gets what guests send, and who made the link; empty until the visitor is let in
+	Who         string // tells the uploads of this link from others in the browser; empty if it takes none
+	Sent        bool
 }
 
 func (v *visit) show(status int, s sheet) error {
@@ -227,7 +227,7 @@ func (v *visit) show(status int, s sheet) error {
 		s.Base = v.base()
 	}
 	if v.at != nil && v.at.Thing.Path != "" {
-		if s.Host = v.at.HostName; v.at.Send {
+		if s.Host, s.Maker = v.at.HostName, v.at.MakerName; v.at.Send {
 			s.Who = s.Base
 		}
 	}

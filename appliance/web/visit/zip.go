@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"redhen/appliance/album"
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
 	"redhen/appliance/web/parcel"
@@ -52,7 +53,7 @@ func (v *visit) zipChosen() error {
 func (v *visit) zip(name string, fill func(*zipping)) error {
 	return v.share.zips.do(v.R.Context(), func() error {
 		v.W.Header().Set("Content-Type", "application/zip")
-		v.W.Header().Set("Content-Disposition", disposition("attachment", name+".zip"))
+		v.W.Header().Set("Content-Disposition", disposition("attachment", album.FolderOf(name)+".zip"))
 		if v.R.Method == http.MethodHead {
 			return nil
 		}

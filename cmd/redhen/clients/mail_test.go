@@ -188,7 +188,7 @@ func (c *circle) setsUpMail(m *mailServer, post func(string, ...string) string) 
 		{m.startTLS, "corn", "", "cannot prove that it is", 0},
 		{"smtps://" + m.direct, "corn", "", "cannot prove that it is", 0},
 		{"127.0.0.1:" + port, "corn", m.cert, "cannot prove that it is", 0},
-		{m.plain, "corn", m.cert, "offers no locked line", 0},
+		{m.plain, "corn", m.cert, "does not encrypt at this port", 0},
 		{"smtps://" + m.plain, "corn", m.cert, "does not answer", 0},
 		{m.startTLS, "chaff", m.cert, "does not take the password", 0},
 		{m.startTLS, "", m.cert, "does not take the password", 0},

@@ -43,7 +43,7 @@ func albumStory(t *testing.T, plain bool) {
 	anna.showsAlbum(ben)
 	ben.look("albums")
 	ben.open(oak.URL() + "/")
-	ben.sees("Somebody showed you", "From Anna Brown")
+	ben.sees("Somebody showed you", "Belongs to Anna Brown")
 	ben.look("home-album")
 	ben.tap("Summer by the sea")
 	ben.sees("With Anna Brown", "1 photo")
@@ -87,6 +87,7 @@ func albumStory(t *testing.T, plain bool) {
 	ben.opensFirst()
 	ben.sees("Hearts from Anna Brown and Ben Carter", "2 comments")
 	ben.look("album-photo")
+	ben.reachesTheMenu()
 	ben.tap("2 comments")
 	ben.sees("Our hen, at last!", "Does she lay?")
 	ben.tap("Close the comments")
@@ -121,6 +122,22 @@ func (p *phone) showsAlbum(friend *phone) {
 		p.t.Error("that is more than two seconds")
 	}
 	p.sees("is made", "1 photo")
+}
+
+// reachesTheMenu opens the menu of a photo, sees that a finger hits each of its entries, and closes it.
+func (p *phone) reachesTheMenu() {
+	p.t.Helper()
+	p.tap("More about this photo")
+	p.sees("Download the original", "Keep it")
+	p.look("album-menu")
+	covered := value[string](p, `[...document.querySelectorAll(".about .ways > *")].filter((way) => {
+		const at = way.getBoundingClientRect();
+		return !way.contains(document.elementFromPoint(at.x + at.width / 2, at.y + at.height / 2));
+	}).map((way) => way.innerText).join(", ")`)
+	if covered != "" {
+		p.t.Errorf("a finger does not reach: %s", covered)
+	}
+	p.tap("More about this photo")
 }
 
 func (p *phone) opensFirst() {
