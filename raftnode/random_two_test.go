@@ -120,22 +120,23 @@ func (w *world) loseTheOnlyVoter() {
 	standing := w.standing()
 	i := w.rng.IntN(2)
 	voter, left := standing[i], standing[1-i]
-	var owner ident.AccountID
+	var space directory.Space
 	if err := left.Node.Directory(func(v directory.View) error {
-		s, _ := v.Space(w.space)
-		owner = s.Owner
+		space, _ = v.Space(w.space)
 		return nil
 	}); err != nil {
 		w.Fatal(err)
 	}
 	done := sync.OnceFunc(w.ownSettings())
 	defer done()
-	refuse(w.T, w.ctx, left, owner)
+	refuse(w.T, w.ctx, left, space.Owner)
+	wantCopies(w.T, w.ctx, left, w.space, 1) // else the refused copy stays for its notice
 	until(w.T, w.ctx, "one house holds the space", func() bool {
 		ok, err := w.c.Holders(w.ctx, w.space, voter.Name)
 		return ok && err == nil
 	})
 	refuse(w.T, w.ctx, left)
+	wantCopies(w.T, w.ctx, left, w.space, space.Copies)
 	done()
 	until(w.T, w.ctx, left.Name+" has a copy", func() bool {
 		index, _, err := left.Node.StateHash(w.space)
