@@ -152,17 +152,20 @@ func (c *circle) app(t *testing.T, i int, login, secret, method, path string) (c
 func (c *circle) stolenPhone(t *testing.T) {
 	_, text := c.app(t, 0, person, password, "GET", "/ocs/v2.php/core/getapppassword")
 	secret := regexp.MustCompile(`hen-[0-9a-z-]+`).FindString(text)
-	elsewhere := func(want int) {
+	says := func(house, want int) {
 		c.wait(fmt.Sprint("another house says ", want), func(context.Context) error {
-			if code, text := c.app(t, 2, person, secret, "GET", "/ocs/v1.php/cloud/user"); code != want {
+			if code, text := c.app(t, house, person, secret, "GET", "/ocs/v1.php/cloud/user"); code != want {
 				return errors.New(text)
 			}
 			return nil
 		})
 	}
-	elsewhere(http.StatusOK)
-	c.app(t, 1, person, secret, "DELETE", "/ocs/v2.php/core/apppassword")
-	elsewhere(http.StatusUnauthorized)
+	says(1, http.StatusOK)
+	says(2, http.StatusOK)
+	if code, text := c.app(t, 1, person, secret, "DELETE", "/ocs/v2.php/core/apppassword"); code != http.StatusOK {
+		t.Fatalf("ending it: %d %s", code, text)
+	}
+	says(2, http.StatusUnauthorized)
 }
 
 // aBoxAsks is told to the keeper's app, and to nobody else's.
