@@ -40,15 +40,7 @@ func (p *Pages) showHand(q *page.Request, f *page.Form) error {
 	return q.Show("keepers-hand", page.Page{Title: q.Say("torch.hand"), Tab: "me", Form: f, Body: body})
 }
 
-func (p *Pages) hand(q *page.Request) error {
-	f, err := q.Form()
-	if err != nil {
-		return err
-	}
-	s, err := p.Torch.Look()
-	if err != nil {
-		return err
-	}
+func (p *Pages) hand(q *page.Request, f *page.Form, s torch.State) error {
 	i := slices.IndexFunc(s.People, func(p torch.Person) bool { return p.Login == f.Get("taker") })
 	if i < 0 {
 		f.Wrong("taker", "need.taker")

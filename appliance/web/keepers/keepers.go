@@ -36,14 +36,14 @@ func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /keepers":          p.listPage,
 		"GET /keepers/hand":     shown(p.showHand),
-		"POST /keepers/hand":    page.Deciding(p.hand),
+		"POST /keepers/hand":    p.sent(p.hand),
 		"GET /keepers/inherit":  shown(p.showInherit),
 		"POST /keepers/inherit": page.Deciding(p.inherit),
 		"GET /keepers/word":     shown(p.showWord),
-		"POST /keepers/word":    page.Deciding(p.regain),
+		"POST /keepers/word":    p.sent(p.regain),
 		"GET /keepers/matter":   shown(p.showMatter),
-		"POST /keepers/matter":  page.Deciding(p.sign),
-		"POST /keepers/end":     page.Deciding(p.end),
+		"POST /keepers/matter":  p.sent(p.sign),
+		"POST /keepers/end":     p.sent(p.end),
 	}
 }
 
@@ -52,6 +52,21 @@ type show func(*page.Request, *page.Form) error
 
 func shown(fn show) page.Handler {
 	return func(q *page.Request) error { return fn(q, q.NewForm()) }
+}
+
+// sent has fn decide on a form that was sent, with who keeps what now.
+func (p *Pages) sent(fn func(*page.Request, *page.Form, torch.State) error) page.Handler {
+	return page.Deciding(func(q *page.Request) error {
+		f, err := q.Form()
+		if err != nil {
+			return err
+		}
+		s, err := p.Torch.Look()
+		if err != nil {
+			return err
+		}
+		return fn(q, f, s)
+	})
 }
 
 // again shows a form with what was in the way.

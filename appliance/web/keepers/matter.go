@@ -56,15 +56,7 @@ func question(q *page.Request, m torch.Matter) (mind []string, yes string) {
 	return []string{q.Say("torch.ask.regain", about...), how}, q.Say("torch.yes.regain", about...)
 }
 
-func (p *Pages) sign(q *page.Request) error {
-	f, err := q.Form()
-	if err != nil {
-		return err
-	}
-	s, err := p.Torch.Look()
-	if err != nil {
-		return err
-	}
+func (p *Pages) sign(q *page.Request, f *page.Form, s torch.State) error {
 	m, ok := s.Matter(f.Get("which"))
 	if !ok || !f.Needs("password") {
 		return p.showMatter(q, f)
@@ -88,15 +80,7 @@ func (p *Pages) sign(q *page.Request) error {
 	return nil
 }
 
-func (p *Pages) end(q *page.Request) error {
-	f, err := q.Form()
-	if err != nil {
-		return err
-	}
-	s, err := p.Torch.Look()
-	if err != nil {
-		return err
-	}
+func (p *Pages) end(q *page.Request, f *page.Form, s torch.State) error {
 	if _, ok := s.Matter(f.Get("which")); !ok {
 		return p.showMatter(q, f) // it may have come to pass
 	}

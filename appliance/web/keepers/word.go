@@ -92,15 +92,7 @@ func (p *Pages) showWord(q *page.Request, f *page.Form) error {
 	return q.Show("keepers-word", page.Page{Title: q.Say("torch.word"), Tab: "me", Form: f, Body: body})
 }
 
-func (p *Pages) regain(q *page.Request) error {
-	f, err := q.Form()
-	if err != nil {
-		return err
-	}
-	s, err := p.Torch.Look()
-	if err != nil {
-		return err
-	}
+func (p *Pages) regain(q *page.Request, f *page.Form, s torch.State) error {
 	k, _ := s.Keeper(q.Who.Account)
 	byCode := k.Word.Step == torch.AtTheBox && isHere(q, s)
 	if byCode {
