@@ -204,12 +204,7 @@ func (a *Appliance) afterTheft(ctx context.Context) error {
 	if leads, some := a.leadsCircle(ctx); !leads || !some {
 		return nil
 	}
-	var stolen uint64 // the place in the roster where the last one was noted: no clock is asked
-	for _, b := range a.circle.Roster().Boxes() {
-		if b.Status.ShutOut() {
-			stolen = max(stolen, b.Rev)
-		}
-	}
+	stolen := a.circle.Roster().LastShutOut() // no clock is asked
 	if stolen == 0 {
 		return nil
 	}

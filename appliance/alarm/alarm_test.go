@@ -32,6 +32,7 @@ type world struct {
 	shut    bool // the vault takes nothing
 	leader  ident.BoxID
 	old     []ident.BoxID
+	shutOut uint64 // the last change of the roster
 	sees    map[ident.BoxID][]status.Alarm
 	letters []string
 }
@@ -66,7 +67,7 @@ func (w *world) config(box ident.BoxID) Config {
 		},
 		Circle: func() (c Circle, _ error) {
 			c = Circle{Name: "Hens", People: []Person{{"a", "a", true, box == "a", false}, {"b", "b", true, box == "b", false}, {ID: "c", Login: "c"}}}
-			w.do(func() { c.Old = w.old })
+			w.do(func() { c.Old, c.Changes, c.ShutOut = w.old, w.shutOut, w.shutOut })
 			return c, nil
 		},
 		Send: func(_ context.Context, _ mail.Server, l mail.Letter) error {
@@ -181,6 +182,22 @@ func TestALaterBoxTellsForAnOldLeader(t *testing.T) {
 		full := one("full", "full", status.Grave)
 		w.lasts(2, "old", full, full)
 		w.sent("1h1m0s to a: Hens: full", "1h1m0s to b: Hens: full")
+	})
+}
+
+func TestABoxThatIsOutKnowsThePasswordUntilItIsSetAnew(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a := w.boxes["a"]
+		post, _ := a.Post()
+		before := a.Exposed(post)
+		w.do(func() { w.shutOut = 7 })
+		after := a.Exposed(post)
+		if err := a.SetPost(t.Context(), "a", post.Server); err != nil {
+			t.Fatal(err)
+		}
+		if post, _ = a.Post(); before || !after || a.Exposed(post) {
+			t.Errorf("before: %v, after: %v, set anew: %v", before, after, a.Exposed(post))
+		}
 	})
 }
 

@@ -34,7 +34,7 @@ func ReadCircle(v directory.View, box ident.BoxID) Circle {
 	}
 	self, _ := r.Box(box)
 	house, _ := r.House(self.House)
-	c := Circle{Name: r.Name(), House: house.Name, Changes: uint64(r.Len())}
+	c := Circle{Name: r.Name(), House: house.Name, Changes: uint64(r.Len()), ShutOut: r.LastShutOut()}
 	for _, acc := range v.Accounts() {
 		keeps := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
 		if here := acc.ID == self.Keeper; !acc.Removed {
@@ -43,11 +43,6 @@ func ReadCircle(v directory.View, box ident.BoxID) Circle {
 	}
 	for _, b := range v.Behind(2) {
 		c.Old = append(c.Old, b.ID)
-	}
-	for _, b := range r.Boxes() {
-		if b.Status.ShutOut() {
-			c.ShutOut = max(c.ShutOut, b.Rev)
-		}
 	}
 	return c
 }

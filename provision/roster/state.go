@@ -212,6 +212,16 @@ func (s *State) Boxes() []Box {
 // Members returns the active boxes, ascending by ID.
 func (s *State) Members() []Box { return sorted(s.active()) }
 
+// LastShutOut returns the number of the last change by which a box was called stolen or has parted; 0: none was.
+func (s *State) LastShutOut() (rev uint64) {
+	for _, b := range s.Boxes() {
+		if b.Status.ShutOut() {
+			rev = max(rev, b.Rev)
+		}
+	}
+	return rev
+}
+
 func sorted(boxes iter.Seq[Box]) []Box {
 	all := slices.SortedFunc(boxes, func(a, b Box) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	for i := range all {
