@@ -177,7 +177,9 @@ func (s *sharing) holdsIn(v directory.View) error {
 	for _, album := range albums {
 		for _, who := range s.guests {
 			if least, most := s.bounds(album.ID, who); album.May(who) < least || album.May(who) > most {
-				return fmt.Errorf("guest %s has right %d in %s, want %d to %d after %v", who, album.May(who), album.ID, least, most, s.rights(album.ID, who))
+				acc, _ := v.Account(who)
+				return fmt.Errorf("guest %s (removed: %v) has right %d in %+v, want %d to %d after %v", who, acc.Removed, album.May(who), album, least, most,
+					s.those(func(d deed) bool { return d.who == who }))
 			}
 		}
 	}

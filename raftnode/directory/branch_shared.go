@@ -76,12 +76,12 @@ func (b *branch) members(m, t Space) {
 }
 
 // owner brings mine's owner where mine alone chose a new one. Where mine took rights from
-// the one whom theirs made the owner, it goes to another, if there is any.
+// the one whom theirs made the owner, or theirs removed the owner before the members came, it goes to another, if there is any.
 func (b *branch) owner(m, t Space) {
 	key := trailKey(t.ID, matterOwner, "")
 	news, both := b.news(key)
 	changed, _ := b.news(memberTrail(t.ID, t.Owner))
-	unfit := changed != nil && m.May(t.Owner) < Care && b.theirs.stands(t.Owner)
+	unfit := changed != nil && m.May(t.Owner) < Care || !b.theirs.stands(t.Owner)
 	next, ok := m.Owner, m.Owner != t.Owner && t.May(m.Owner) == Care
 	if unfit && !ok {
 		next, ok = t.heir()

@@ -119,3 +119,17 @@ func TestEveryBranchComesHome(t *testing.T) {
 		}
 	}
 }
+
+// An album comes home before its members. If its owner leaves in between, it still goes to the first of them.
+func TestAnAlbumOnItsWayHomeGetsItsHeir(t *testing.T) {
+	c, by := shares(t)
+	branch := c.parts()
+	branch.tell("@new make a, @new may c 1")
+	made := Branch(branch.view(), c.view(), by.id(), true)[0]
+	made.CreateSpace.Replicas = by.space().Replicas
+	c.want(Done, by, made)
+	c.tell("leave a")
+	c.shows("@new a")
+	c.merge(by, branch, true)
+	c.shows("@new c")
+}
