@@ -163,9 +163,31 @@ func (r *refusals) allRefuse() {
 	if err := b.Node.BeginAnew(r.ctx, r.space); err != nil {
 		r.Fatalf("begin anew: %v", err)
 	}
-	r.eventually("a willing house has all", r.aWillingHouseHasAll)
+	r.eventually("a willing house has all", func() (bool, error) {
+		if err := r.beginAlbumsAnew(b); err != nil {
+			return false, err
+		}
+		return r.aWillingHouseHasAll()
+	})
 	mustPut(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
 	mustGet(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
+}
+
+// beginAlbumsAnew does for the person's albums, which all have refused too, what was done for the space.
+func (r *refusals) beginAlbumsAnew(b *raftnodetest.Box) error {
+	var lost []ident.ShardID
+	err := b.Node.Directory(func(v directory.View) error {
+		for _, s := range v.Spaces() {
+			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.Loss != nil {
+				lost = append(lost, s.ID)
+			}
+		}
+		return nil
+	})
+	for _, id := range lost {
+		err = errors.Join(err, b.Node.BeginAnew(r.ctx, id))
+	}
+	return err
 }
 
 func (r *refusals) refuse(b *raftnodetest.Box) {
