@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/album"
+	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/appliance/trash"
 	"redhen/provision/ident"
@@ -36,7 +37,14 @@ func (a *Appliance) spaces() spaces { return spaces{a.node, a.id, a.chunks} }
 // Albums returns the albums and shared folders of the circle.
 func (a *Appliance) Albums() album.Albums { return a.spaces().albums() }
 
-func (s spaces) albums() album.Albums { return album.Albums{Circle: s.node, Whole: s.whole} }
+func (s spaces) albums() album.Albums { return album.New(s.node, s.whole) }
+
+// Sites returns the websites of the circle.
+func (a *Appliance) Sites() site.Sites { return a.spaces().sites() }
+
+func (s spaces) sites() site.Sites {
+	return site.New(site.Config{Circle: s.node, Box: s.box, Whole: s.whole})
+}
 
 func (a *Appliance) trash() trash.Trash {
 	open := func(sp directory.Space) trash.Store {
@@ -108,6 +116,10 @@ func (s spaces) view(find finder, as func(directory.Space) (ident.AccountID, dir
 			return space.ErrNotFound
 		case v.IsAlbum(sp):
 			fs = s.albums().Guarded(sp, who, may)
+		case sp.Site != nil && may < directory.Care: // visitors come by its own door
+			return space.ErrNotFound
+		case sp.Site != nil:
+			fs = s.sites().Guarded(sp, who)
 		default:
 			cfg := s.whole(sp, who)
 			cfg.ReadOnly = may < directory.Care

@@ -4,35 +4,25 @@ package album
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 
+	"redhen/appliance/joint"
 	"redhen/appliance/space"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
 )
 
-// Level is the level of formats from which on there are albums.
-const Level = 2
-
-// Circle is the records of the circle; *raftnode.Node has them.
-type Circle interface {
-	Directory(func(directory.View) error) error
-	Command(context.Context, directory.Command) (directory.Outcome, error)
-	// First returns the replicas that a new space should begin with.
-	First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error)
-	// Apart reports whether too few houses are in reach for a command.
-	Apart() bool
+// Albums is the albums of all people.
+type Albums struct {
+	joint.Spaces
+	whole func(sp directory.Space, who ident.AccountID) space.Config
 }
 
-// Albums is the albums of all people. All fields are needed. Who has no right in an album
-// gets space.ErrNotFound, who has too small a one space.ErrReadOnly.
-type Albums struct {
-	Circle Circle
-	// Whole describes a view of all that is in a space, with every right. It does not read the Circle.
-	Whole func(sp directory.Space, who ident.AccountID) space.Config
+// New returns the albums of a circle. The function describes a view of all that is in a space, with every
+// right, and does not read the circle.
+func New(circle joint.Circle, whole func(directory.Space, ident.AccountID) space.Config) Albums {
+	return Albums{joint.Spaces{Circle: circle, Are: directory.View.IsAlbum}, whole}
 }
 
 // Album is an album or a shared folder as one person has it.
@@ -115,33 +105,9 @@ func (s Albums) all(who ident.AccountID) (list []Album, err error) {
 	return list, err
 }
 
-// record returns the record of an album, ended or not, in which a person has at least a right.
-func (s Albums) record(who ident.AccountID, name string, needs directory.Right) (sp directory.Space, err error) {
-	err = s.Circle.Directory(func(v directory.View) error {
-		var ok bool
-		switch sp, ok = v.SpaceByName(name); {
-		case !ok || !v.IsAlbum(sp) || sp.May(who) == directory.Nothing:
-			return space.ErrNotFound
-		case sp.May(who) < needs:
-			return space.ErrReadOnly
-		}
-		return nil
-	})
-	return sp, err
-}
-
-// inUse is record for one that has not ended.
-func (s Albums) inUse(who ident.AccountID, name string, needs directory.Right) (directory.Space, error) {
-	sp, err := s.record(who, name, needs)
-	if sp.Ended != 0 {
-		return sp, space.ErrNotFound
-	}
-	return sp, err
-}
-
 // View returns a person's view of the files of an album.
 func (s Albums) View(who ident.AccountID, name string) (*space.FS, error) {
-	sp, err := s.inUse(who, name, directory.Look)
+	sp, err := s.InUse(who, name, directory.Look)
 	if err != nil {
 		return nil, err
 	}

@@ -18,9 +18,9 @@ import (
 // here, so none has rules of its own. Each write asks the records anew: a view may be older than
 // a change of the album's people. It does not read the Circle itself.
 func (s Albums) Guarded(sp directory.Space, who ident.AccountID, may directory.Right) *space.FS {
-	cfg := s.Whole(sp, who)
+	cfg := s.whole(sp, who)
 	g := guard{files: files{cfg.Store}, who: who, seen: may, may: func() (directory.Right, error) {
-		now, err := s.inUse(who, sp.Name, directory.Add)
+		now, err := s.InUse(who, sp.Name, directory.Add)
 		return min(may, now.May(who)), err
 	}}
 	cfg.Store, cfg.ReadOnly, cfg.OwnOnly = g, may < directory.Add, may == directory.Add

@@ -23,12 +23,12 @@ func (t *Talk) HeartsOf(who ident.AccountID, name string) Hearts { return Hearts
 
 // Given returns the files that have one, removed ones too.
 func (h Hearts) Given(ctx context.Context) (map[catalog.NodeID]bool, error) {
-	sp, err := h.talk.albums.inUse(h.who, h.name, directory.Look)
+	sp, err := h.talk.albums.InUse(h.who, h.name, directory.Look)
 	if err != nil {
 		return nil, err
 	}
 	given := map[catalog.NodeID]bool{}
-	for info, err := range space.New(h.talk.albums.Whole(sp, h.who)).Find(ctx, "/"+about, catalog.Query{}) {
+	for info, err := range space.New(h.talk.albums.whole(sp, h.who)).Find(ctx, "/"+about, catalog.Query{}) {
 		if err != nil {
 			return given, unlessMissing(err)
 		}

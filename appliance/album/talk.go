@@ -81,7 +81,7 @@ type Said struct {
 
 // About returns the file of an album that has a path.
 func (t *Talk) About(ctx context.Context, who ident.AccountID, name, path string) (About, error) {
-	sp, err := t.albums.inUse(who, name, directory.Look)
+	sp, err := t.albums.InUse(who, name, directory.Look)
 	if err != nil {
 		return About{}, err
 	}
@@ -89,7 +89,7 @@ func (t *Talk) About(ctx context.Context, who ident.AccountID, name, path string
 	if err == nil && info.Dir {
 		err = space.ErrIsDirectory
 	}
-	return About{t, space.New(t.albums.Whole(sp, who)), "/" + about + "/" + info.Node.String(), sp.May(who) == directory.Care}, err
+	return About{t, space.New(t.albums.whole(sp, who)), "/" + about + "/" + info.Node.String(), sp.May(who) == directory.Care}, err
 }
 
 // count notes one more heart or comment of a person, unless that is too many.
@@ -236,11 +236,11 @@ type Tally struct{ Hearts, Comments int }
 
 // Tallies returns those of an album's files that have hearts or comments, by their paths.
 func (t *Talk) Tallies(ctx context.Context, who ident.AccountID, name string) (map[string]Tally, error) {
-	sp, err := t.albums.inUse(who, name, directory.Look)
+	sp, err := t.albums.InUse(who, name, directory.Look)
 	if err != nil {
 		return nil, err
 	}
-	whole, byNode := space.New(t.albums.Whole(sp, who)), map[string]Tally{}
+	whole, byNode := space.New(t.albums.whole(sp, who)), map[string]Tally{}
 	for info, err := range whole.Find(ctx, "/"+about, catalog.Query{}) {
 		if err != nil {
 			return nil, unlessMissing(err)

@@ -11,7 +11,7 @@ import (
 func TestAlbumsWaitForAnOldBox(t *testing.T) {
 	w, b := ada(t)
 	cfg := w.server.cfg
-	cfg.Albums = &album.Albums{Circle: w.node}
+	cfg.Albums = new(album.New(w.node, nil))
 	server, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ func (dated) Barrier(context.Context) error { return nil }
 func TestLinksWaitForAnOldBox(t *testing.T) {
 	w, b := ada(t)
 	cfg := w.server.cfg
-	cfg.Albums = &album.Albums{Circle: w.node}
+	cfg.Albums = new(album.New(w.node, nil))
 	cfg.Outside.Links = link.New(link.Config{Node: dated{w.node}, File: filepath.Join(t.TempDir(), "ended"), Logger: slog.New(slog.DiscardHandler)})
 	server, err := New(cfg)
 	if err != nil {

@@ -174,7 +174,7 @@ func (b *branch) space(s Space, box ident.BoxID) {
 		by, _ := b.theirs.Roster().Box(box)
 		s.Owner = by.Keeper
 		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.theirs.Account(m.Account); return a.Removed })
-		if heir, ok := s.heir(); ok {
+		if heir, ok := s.Heir(); ok {
 			if s.Owner = heir; !b.theirs.stands(heir) {
 				return // that account comes first
 			}

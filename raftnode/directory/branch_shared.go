@@ -84,7 +84,7 @@ func (b *branch) owner(m, t Space) {
 	unfit := changed != nil && m.May(t.Owner) < Care || !b.theirs.stands(t.Owner)
 	next, ok := m.Owner, m.Owner != t.Owner && t.May(m.Owner) == Care
 	if unfit && !ok {
-		next, ok = t.heir()
+		next, ok = t.Heir()
 	}
 	if ok && (unfit || news != nil && !both) {
 		news = cmp.Or(news, &Brought{If: b.theirs.trail(key).last()})

@@ -176,15 +176,15 @@ func (t *txn) leaveSpaces(a Account) {
 		if s.Owner != a.ID {
 			s.setMember(a.ID, Nothing)
 			t.putSpace(s)
-		} else if heir, ok := s.heir(); ok {
+		} else if heir, ok := s.Heir(); ok {
 			t.handTo(s, heir, nil)
 		}
 	}
 }
 
-// heir is the first who cares for a space, else the first member of an album. Nobody
+// Heir is the first who cares for a space, else the first member of an album. Nobody
 // becomes a maker of a site unasked.
-func (s Space) heir() (ident.AccountID, bool) {
+func (s Space) Heir() (ident.AccountID, bool) {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.May == Care })
 	if i < 0 && (s.Site != nil || len(s.Members) == 0) {
 		return "", false

@@ -128,7 +128,7 @@ func (t *txn) dropSpacesOf(a Account, parting uint64) {
 	var p Parting
 	t.get(numberKey(tablePartings, parting), &p)
 	for _, s := range t.SpacesOf(a.ID) {
-		switch _, heir := s.heir(); {
+		switch _, heir := s.Heir(); {
 		case s.Owner != a.ID || heir:
 		case s.ID == a.Space || s.Created < p.Time && !slices.Contains(p.OnlyHere, s.ID):
 			t.removeSpace(s)

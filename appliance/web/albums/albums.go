@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/album"
+	"redhen/appliance/joint"
 	"redhen/appliance/space"
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/lately"
@@ -132,7 +133,7 @@ func (q *request) own() (*space.FS, error) {
 // It is empty for any other error.
 func (q *request) hindrance(err error) string {
 	switch {
-	case errors.Is(err, album.ErrApart):
+	case errors.Is(err, joint.ErrApart):
 		return q.Say("albums.apart")
 	case errors.Is(err, space.ErrOldBox):
 		if boxes, _ := q.gallery.Files.OldBoxes(q.Request); len(boxes) > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/album"
 	"redhen/appliance/bring"
+	"redhen/appliance/joint"
 	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
 	"redhen/appliance/web/gallery"
@@ -32,7 +33,7 @@ func readBrought(ctx context.Context, fs *space.FS) (map[string][]string, error)
 				_ = json.Unmarshal(info.Props[bring.AlbumsProp], &titles) // most have none
 			}
 			for _, title := range titles {
-				found[album.FitTitle(title)] = append(found[album.FitTitle(title)], info.Path)
+				found[joint.FitTitle(title)] = append(found[joint.FitTitle(title)], info.Path)
 			}
 		}
 	}

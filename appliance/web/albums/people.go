@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"redhen/appliance/album"
+	"redhen/appliance/joint"
 	"redhen/appliance/space"
 	"redhen/appliance/web/files"
 	"redhen/appliance/web/page"
@@ -126,14 +127,14 @@ func (a *inside) change() error {
 		return a.done(a.allow(), here, first, page.Note{Text: a.Say("album.people.done")})
 	case "rename":
 		err := a.albums.Rename(ctx, who, a.Name, f.Get("title"))
-		if errors.Is(err, album.ErrTitle) {
-			f.Wrong("title", "album.title.wrong", "most", album.MaxTitle)
+		if errors.Is(err, joint.ErrTitle) {
+			f.Wrong("title", "album.title.wrong", "most", joint.MaxTitle)
 			return a.showPeople(f)
 		}
 		return a.done(err, here, first, page.Note{Text: a.Say("album.rename.done")})
 	case "leave":
 		err := a.albums.Leave(ctx, who, a.Name)
-		if errors.Is(err, album.ErrAlone) {
+		if errors.Is(err, joint.ErrAlone) {
 			a.Redirect(here) // it offers the end
 			return nil
 		}

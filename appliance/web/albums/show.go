@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"redhen/appliance/album"
+	"redhen/appliance/joint"
 	"redhen/appliance/kind"
 	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
@@ -171,7 +172,7 @@ func (q *request) describe(c choice, b *showBody) error {
 	b.What = q.Words.Names(names[:min(len(names), 5)], max(len(names)-5, 0))
 	within, isFolder, err := q.oneFolder(c)
 	if _, typed := c.form.Values["title"]; !typed && isFolder {
-		c.form.Values["title"] = album.FitTitle(alphabet.Shown(names[0]))
+		c.form.Values["title"] = joint.FitTitle(alphabet.Shown(names[0]))
 	}
 	b.Listed = len(within) == 0 || slices.ContainsFunc(within, func(p string) bool { return !taken.Is(p) && !kind.Leftover(path.Base(p)) })
 	return err
@@ -201,8 +202,8 @@ func (q *request) makeNew(c choice) error {
 	wish := album.Wish{Title: c.form.Get("title"), Listed: c.form.Get("listed") != "", People: q.ticked(), Key: c.form.Get("key")}
 	made, err := q.albums.Make(q.R.Context(), q.Who.Account, wish)
 	switch why := q.hindrance(err); {
-	case errors.Is(err, album.ErrTitle):
-		c.form.Wrong("title", "album.title.wrong", "most", album.MaxTitle)
+	case errors.Is(err, joint.ErrTitle):
+		c.form.Wrong("title", "album.title.wrong", "most", joint.MaxTitle)
 		return q.showPage(c)
 	case why != "":
 		c.form.Error = why

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"redhen/appliance/album"
+	"redhen/appliance/joint"
 	"redhen/appliance/link"
 	"redhen/appliance/photos/taken"
 	"redhen/appliance/space"
@@ -93,7 +94,7 @@ func (v *view) obstacle() string {
 // blame notes in a form what stood in its way, and returns the errors for which it has no words.
 func (v *view) blame(f *page.Form, err error) error {
 	switch {
-	case errors.Is(err, album.ErrTitle):
+	case errors.Is(err, joint.ErrTitle):
 		f.Wrong("title", "links.ask.title.wrong")
 	case errors.Is(err, link.ErrNothing):
 		f.Error = v.Say("links.nothing")

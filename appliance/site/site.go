@@ -1,0 +1,125 @@
+// Package site is the websites of a circle: which there are, who makes them, and who sees them. Each is a
+// space of its own, so it belongs to no box.
+package site
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"redhen/appliance/joint"
+	"redhen/appliance/space"
+	"redhen/provision/alphabet"
+	"redhen/provision/ident"
+	"redhen/raftnode/directory"
+)
+
+// What is in the space of a site.
+const (
+	// Public has what visitors get.
+	Public = "/public"
+	// Next is the draft, if there is one.
+	Next = "/next"
+	// Data has what visitors share: a folder for each collection of records.
+	Data = "/data"
+)
+
+// Sites is the sites of a circle. Of joint.Spaces, the right directory.Care is that of a maker.
+type Sites struct {
+	joint.Spaces
+	cfg Config
+}
+
+// Config is what sites stand on.
+type Config struct {
+	Circle joint.Circle
+	// Box is this one.
+	Box ident.BoxID
+	// Whole describes a view of all that is in a space, with every right. It does not read the Circle.
+	Whole func(sp directory.Space, who ident.AccountID) space.Config
+}
+
+// New returns the sites of a circle.
+func New(cfg Config) Sites {
+	return Sites{joint.Spaces{Circle: cfg.Circle, Are: isSite}, cfg}
+}
+
+func isSite(_ directory.View, sp directory.Space) bool { return sp.Site != nil }
+
+// Site is one as the records have it.
+type Site struct {
+	ID ident.ShardID
+	// Name stands in its addresses; Title is what people read.
+	Name, Title string
+	Audience    directory.Audience
+	// Domains are its own.
+	Domains []string
+	// Makers are the owner, and then the others as they came.
+	Makers []ident.AccountID
+	// Created is when it was made; Ended is zero while it is in use.
+	Created, Ended time.Time
+	// Hidden says that the keeper of this box has switched it off here.
+	Hidden bool
+
+	record directory.Space
+}
+
+func (s Sites) of(v directory.View, sp directory.Space) Site {
+	site := Site{
+		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.Audience, Domains: sp.Site.Domains,
+		Makers: []ident.AccountID{sp.Owner}, Created: time.UnixMilli(sp.Created), Hidden: slices.Contains(v.BoxSettings(s.cfg.Box).Hides, sp.ID), record: sp,
+	}
+	for _, m := range sp.Members {
+		if m.May == directory.Care {
+			site.Makers = append(site.Makers, m.Account)
+		}
+	}
+	if sp.Ended != 0 {
+		site.Ended = time.UnixMilli(sp.Ended)
+	}
+	return site
+}
+
+// MadeBy reports whether a person is one of its makers.
+func (s Site) MadeBy(who ident.AccountID) bool { return s.record.May(who) == directory.Care }
+
+// Shows reports whether somebody sees it without a link: a person of the circle, or for "" a stranger.
+func (s Site) Shows(who ident.AccountID) bool {
+	return s.Audience == directory.ForEverybody || who != "" && s.Audience >= directory.ForCircle || s.record.May(who) > directory.Nothing
+}
+
+// All returns the sites of the circle by their titles, ended ones too.
+func (s Sites) All() (list []Site, err error) {
+	err = s.Circle.Directory(func(v directory.View) error {
+		for _, sp := range v.Spaces() {
+			if sp.Site != nil {
+				list = append(list, s.of(v, sp))
+			}
+		}
+		return nil
+	})
+	alphabet.Sort(list, func(site Site) string { return site.Title })
+	return list, err
+}
+
+// Named returns the site that has a name and has not ended, whoever asks; else space.ErrNotFound.
+func (s Sites) Named(name string) (Site, error) {
+	return s.find(func(v directory.View) (directory.Space, bool) { return v.SpaceByName(name) })
+}
+
+// AtDomain is Named for a domain of its own.
+func (s Sites) AtDomain(domain string) (Site, error) {
+	return s.find(func(v directory.View) (directory.Space, bool) { return v.SiteByDomain(domain) })
+}
+
+func (s Sites) find(in func(directory.View) (directory.Space, bool)) (site Site, err error) {
+	err = s.Circle.Directory(func(v directory.View) error {
+		sp, ok := in(v)
+		if !ok || sp.Site == nil || sp.Ended != 0 {
+			return space.ErrNotFound
+		}
+		site = s.of(v, sp)
+		return nil
+	})
+	return site, err
+}
