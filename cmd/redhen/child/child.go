@@ -6,15 +6,11 @@ package child
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -53,27 +49,6 @@ type Box struct {
 	cmd   *exec.Cmd
 	input io.Closer     // the child ends when it is closed
 	ended chan struct{} // closed when the process is gone
-}
-
-// FreePort returns a port of 127.0.0.1 that is free for TCP and UDP now. It is none of those
-// that Linux gives to passing connections, from 32768 on: a box that ended finds its port free.
-func FreePort() (int, error) {
-	const from, to = 10_000, 32_768
-	for range 100 {
-		port := from + rand.IntN(to-from)
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		t, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		u, err := net.ListenPacket("udp", addr)
-		t.Close()
-		if err == nil {
-			u.Close()
-			return port, nil
-		}
-	}
-	return 0, errors.New("find a free port: none is free for both TCP and UDP")
 }
 
 // Start starts a box and returns when it answers.

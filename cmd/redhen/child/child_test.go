@@ -45,6 +45,18 @@ func TestFreePortIsFreeForBoth(t *testing.T) {
 	u.Close()
 }
 
+// Rule: a box that is down finds its port free, however many others begin meanwhile.
+func TestAPortIsGivenOnce(t *testing.T) {
+	given := map[int]bool{}
+	for range 600 { // by chance alone, eight would be given twice
+		port, err := FreePort()
+		if err != nil || given[port] {
+			t.Fatalf("port %d after %d others: %v", port, len(given), err)
+		}
+		given[port] = true
+	}
+}
+
 func TestBoxThatEndsAtOnceSaysWhy(t *testing.T) {
 	_, err := New(t.Context(), script(t, "echo first; echo the port is taken >&2; exit 1"), t.TempDir(), "a")
 	if err == nil || !strings.Contains(err.Error(), "the port is taken") {
