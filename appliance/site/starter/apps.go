@@ -1,0 +1,4 @@
+package starter
+
+// apps are the starters in which visitors share something.
+func apps() []Starter { return nil }
