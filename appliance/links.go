@@ -2,7 +2,6 @@ package appliance
 
 import (
 	"path/filepath"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/link"
@@ -17,7 +16,7 @@ func (a *Appliance) newOutside() web.Outside {
 			Node: a.node, Spaces: a.spaces(), Secrets: a.public.vault, Hasher: account.NewHasher(account.Cost{}),
 			Passed: a.host.Passed, File: filepath.Join(a.cfg.Dir, statedir.EndedLinks), Logger: a.log,
 		}),
-		Sends: func() int64 { return a.uploadLimit(time.Time{}) },
+		Line: a.public.line,
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/domain"
 	"redhen/appliance/ingress"
+	"redhen/appliance/line"
 	"redhen/appliance/passkey"
 	"redhen/appliance/status"
 	"redhen/appliance/vault"
@@ -38,6 +39,7 @@ type public struct {
 	here   *ingress.Listener // visitors that this box serves
 	door   *ingress.Door     // nil: no door of this box's own
 	https  net.Listener      // of the door
+	line   *line.Line        // the share of the visitors of links and sites
 	floods floods            // at relays
 }
 
@@ -61,6 +63,9 @@ func (a *Appliance) openPublic() (err error) {
 	if err != nil {
 		return err
 	}
+	p.line = line.New(line.Config{
+		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
+	})
 	p.here = ingress.NewListener(a.servesPublicly)
 	a.host.Handle(ingress.Protocol, p2p.Doors, p.here.Receive)
 	a.host.Handle(ingress.FloodProtocol, p2p.Doors, a.hearFlood)
@@ -148,6 +153,7 @@ func (a *Appliance) servePublic(ctx context.Context) error {
 	group.Go(func() error { return p.vault.Run(ctx) })
 	group.Go(func() error { return p.domain.Run(ctx) })
 	group.Go(func() error { return p.certs.Run(ctx) })
+	group.Go(func() error { return p.line.Run(ctx) })
 	group.Go(func() error { return a.followName(ctx) })
 	if p.door != nil {
 		group.Go(func() error { return p.door.Serve(ctx, p.https) })

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/line"
 	"redhen/appliance/link"
 	"redhen/appliance/web/links"
 	"redhen/appliance/web/page"
@@ -16,8 +17,8 @@ import (
 // Outside is what links stand on; without Links there are none.
 type Outside struct {
 	Links *link.Links
-	// Sends is how many bytes a second the keeper gives of the line; zero is all of it.
-	Sends func() int64
+	// Line is the share of all visitors.
+	Line *line.Line
 }
 
 // mountLinks serves the pages on which people make links, and those that links open. Visitors have no session, whoever is logged in.
@@ -30,7 +31,7 @@ func (s *Server) mountLinks() {
 		Links: o.Links, Albums: *s.cfg.Albums, OldBoxes: s.files.OldBoxes,
 		Doors: func(q *page.Request) links.Doors { return (&request{s, q}).linkDoors() },
 	}).Routes())
-	for pattern, fn := range visit.New(o.Links, s.cfg.Photos, o.Sends).Routes() {
+	for pattern, fn := range visit.New(o.Links, s.cfg.Photos, o.Line).Routes() {
 		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.site.Request(w, r).Run(fn) })
 	}
 }

@@ -98,6 +98,9 @@ func (h *Host) Serving(name string) (house, others []ident.BoxID, known bool) {
 	return h.onlyHere(house), h.onlyHere(others), known
 }
 
+// ForPeople reports, for a relay, whether a name is that of a circle or of a house, and not of a site.
+func (h *Host) ForPeople(name string) bool { return h.guests.rent.ForPeople(name) }
+
 // Visited returns, for a relay, the boxes that serve visitors of any name and are
 // connected, those of one circle together.
 func (h *Host) Visited() (circles [][]ident.BoxID) {

@@ -106,6 +106,7 @@ func Kinds() []Kind {
 		{Name: "told", Pattern: Told, What: "the faults of which this box has told its keeper by itself", Note: ForAWhile},
 		{Name: "ended links", Pattern: EndedLinks, What: "the links that were ended at this box, until the circle has heard of it", Note: ForAWhile},
 		{Name: "torch", Pattern: Torch, What: "for how long inheritances have waited, and signs of life that the circle has yet to hear", Note: ForAWhile},
+		{Name: "sent", Pattern: Sent, What: "how many bytes visitors got of this box lately", Note: ForAWhile},
 		{Name: "wish", Pattern: Wish, What: "a free name that this box has asked for", Note: ForAWhile},
 
 		{Name: "seed", Pattern: Seed, What: "the settings of the card", Life: OfComputer, Note: Lasting},

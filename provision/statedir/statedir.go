@@ -22,6 +22,7 @@ const (
 	Relays     = "relays"
 	Strangers  = "strangers"
 	Visitors   = "visitors"
+	Sent       = "sent"
 	Wish       = "wished-name"
 	Told       = "told"
 	Torch      = "torch"

@@ -66,6 +66,7 @@ func leftovers() map[string]leftover {
 		"imports":       {text: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
 		"told":          {text: `{"keeper":"of another circle"}`},
 		"ended links":   {text: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},
+		"sent":          {text: `{"sent":1000,"at":"1999-01-01T00:00:00Z"}`},
 		"wish":          {text: `{"domain":"hens.invalid","since":"1999-01-01T00:00:00Z"}`},
 		"seed":          {text: "timezone = \"Europe/Berlin\"\n"},
 		"anew":          {text: "an earlier box: everything of the old circle is removed\n"},

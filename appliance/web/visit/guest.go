@@ -66,7 +66,7 @@ func (v *visit) begin() error {
 		modified = time.UnixMilli(ms)
 	}
 	tell := asked.Get("key")
-	return v.share.looks.do(v.R.Context(), func() error {
+	return v.share.looks.Do(v.R.Context(), func() error {
 		id, at, err := v.at.Begin(v.R.Context(), v.R.PathValue("name"), size, modified, strings.Clone(tell[:min(len(tell), 64)]))
 		if err == nil {
 			v.answerPiece(http.StatusOK, pieceAnswer{ID: id, At: at})
@@ -127,7 +127,7 @@ func (v *visit) receive() error {
 		return errors.Join(page.ErrTooLarge, err)
 	}
 	var lines []string
-	err = v.share.files.do(v.R.Context(), func() error {
+	err = v.share.Files.Do(v.R.Context(), func() error {
 		for first := true; len(lines) < maxNamed; {
 			part, err := parts.NextPart()
 			switch {

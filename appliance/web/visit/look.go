@@ -29,7 +29,7 @@ func (v *visit) front() error {
 	case taken.Is(thing.Name):
 		return v.stage(thing.Path)
 	}
-	l := v.line(v.at.Thing)
+	l := v.item(v.at.Thing)
 	return v.show(http.StatusOK, sheet{Title: l.Name, File: &l})
 }
 
@@ -64,7 +64,7 @@ func (r row) index(path string) (int, bool) {
 // album returns the photos that the visitor sees of one: all, or their own.
 func (v *visit) album() (r row, err error) {
 	ctx := v.R.Context()
-	err = v.share.looks.do(ctx, func() error {
+	err = v.share.looks.Do(ctx, func() error {
 		all, err := v.library.Order(ctx, v.at.Files())
 		if err != nil || v.at.Look {
 			r.order = all
@@ -171,16 +171,16 @@ func (v *visit) shot(ph photos.Photo) gallery.Shot {
 // folderBody is one page of a folder.
 type folderBody struct {
 	Up, All       string
-	Lines         []line
+	Lines         []item
 	Before, After string
 }
 
-// line is a file or folder of a list.
-type line struct{ Name, URL, Kind, Small, Size string }
+// item is a file or folder of a list.
+type item struct{ Name, URL, Kind, Small, Size string }
 
-func (v *visit) line(info space.Info) line {
+func (v *visit) item(info space.Info) item {
 	k, _ := kind.OfName(info.Name)
-	l := line{Name: alphabet.Shown(info.Name), URL: v.urlOf("get", info.Path) + "?save", Kind: string(k.Class), Size: v.Words.Bytes(info.Size)}
+	l := item{Name: alphabet.Shown(info.Name), URL: v.urlOf("get", info.Path) + "?save", Kind: string(k.Class), Size: v.Words.Bytes(info.Size)}
 	switch {
 	case info.Dir:
 		l.URL, l.Kind, l.Size = v.urlOf("folder", info.Path), "folder", ""
@@ -205,7 +205,7 @@ func (v *visit) folder() error {
 
 // entries returns what is in a folder: folders first, then by name.
 func (v *visit) entries(dir string) (list []space.Info, err error) {
-	err = v.share.looks.do(v.R.Context(), func() (err error) {
+	err = v.share.looks.Do(v.R.Context(), func() (err error) {
 		list, err = v.at.List(v.R.Context(), dir)
 		alphabet.Sort(list, func(info space.Info) string { return info.Name })
 		return err
@@ -225,7 +225,7 @@ func (v *visit) list(dir string) error {
 	}
 	b.Before, b.After = turns(v.urlOf("folder", dir), from, len(list))
 	for _, info := range list[from:min(from+onPage, len(list))] {
-		b.Lines = append(b.Lines, v.line(info))
+		b.Lines = append(b.Lines, v.item(info))
 	}
 	return v.show(http.StatusOK, sheet{Title: title, Folder: &b})
 }

@@ -33,7 +33,7 @@ func (v *visit) print() error {
 	defer end()
 	var jpeg []byte
 	var final bool
-	err = v.share.looks.do(ctx, func() (err error) {
+	err = v.share.looks.Do(ctx, func() (err error) {
 		if jpeg, final, err = v.library.Print(ctx, v.at.Files(), path); err == nil {
 			jpeg, err = veil.Bytes(jpeg) // whichever box has made it
 		}
@@ -52,7 +52,7 @@ func (v *visit) print() error {
 func (v *visit) large(path string) (jpeg []byte, err error) {
 	ctx, end := context.WithTimeout(v.R.Context(), patience)
 	defer end()
-	err = v.share.makes.do(ctx, func() (err error) {
+	err = v.share.makes.Do(ctx, func() (err error) {
 		if jpeg, err = v.library.Screen(ctx, v.at.Files(), path); err == nil {
 			jpeg, err = veil.Bytes(jpeg)
 		}
@@ -115,7 +115,7 @@ func (v *visit) get() error {
 	if err != nil {
 		return err
 	}
-	return v.share.files.do(v.R.Context(), func() error {
+	return v.share.Files.Do(v.R.Context(), func() error {
 		out, err := v.out(path)
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/line"
 	"redhen/appliance/link"
 	"redhen/appliance/photos"
 	"redhen/appliance/space"
@@ -33,9 +34,9 @@ type Pages struct {
 	share   *share
 }
 
-// New returns the pages. sends is how many bytes a second the keeper gives of the house's line; zero: they have not said.
-func New(links *link.Links, library *photos.Library, sends func() int64) *Pages {
-	return &Pages{links, library, newShare(sends)}
+// New returns the pages.
+func New(links *link.Links, library *photos.Library, l *line.Line) *Pages {
+	return &Pages{links, library, newShare(l)}
 }
 
 // Routes lists what anybody may ask for.
@@ -95,7 +96,7 @@ func (p *Pages) handler(fn func(*visit) error, fail func(*visit, error)) page.Ha
 		v := &visit{Pages: p, Request: q}
 		at, err := p.links.Open(q.R.Context(), q.R.PathValue("key"))
 		if v.at = at; err == nil {
-			err = v.takeLine()
+			v.W, err = p.share.Pace(v.W, v.R, at.Holds)
 		}
 		if err == nil {
 			err = fn(v)
@@ -177,7 +178,7 @@ func (v *visit) unlock() error {
 	}
 	proof := ""
 	if len(v.at.Password) > 0 {
-		err = v.share.makes.do(v.R.Context(), func() (err error) {
+		err = v.share.makes.Do(v.R.Context(), func() (err error) {
 			proof, err = v.at.Unlock(v.R.Context(), f.Get("password"))
 			return err
 		})
@@ -211,7 +212,7 @@ type sheet struct {
 	Message *page.Message
 	Grid    *gridBody
 	Folder  *folderBody
-	File    *line
+	File    *item
 	Stage   *stageBody
 
 	// Set by show.
@@ -266,8 +267,8 @@ func (v *visit) explain(err error) space.Trouble {
 		{link.ErrEnded, http.StatusNotFound, "visit.ended", "visit.ended.do"},
 		{link.ErrRests, http.StatusServiceUnavailable, "visit.rests", "visit.rests.do"},
 		{link.ErrNoTime, http.StatusServiceUnavailable, "visit.rests", "visit.time.do"},
-		{errBusy, http.StatusServiceUnavailable, "visit.busy", "visit.busy.do"},
-		{errSpent, http.StatusServiceUnavailable, "visit.rests", "visit.spent.do"},
+		{line.ErrBusy, http.StatusServiceUnavailable, "visit.busy", "visit.busy.do"},
+		{line.ErrSpent, http.StatusServiceUnavailable, "visit.rests", "visit.spent.do"},
 		{errLocked, http.StatusForbidden, "visit.password", "visit.locked.do"},
 		{link.ErrPlace, http.StatusConflict, "visit.place", "visit.place.do"},
 		{link.ErrNoPhoto, http.StatusUnsupportedMediaType, "visit.no-photo", "visit.no-photo.do"},

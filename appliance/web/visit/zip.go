@@ -51,7 +51,7 @@ func (v *visit) zipChosen() error {
 
 // zip sends NAME.zip as it is read. What is left out is named in a text at the end.
 func (v *visit) zip(name string, fill func(*zipping)) error {
-	return v.share.zips.do(v.R.Context(), func() error {
+	return v.share.zips.Do(v.R.Context(), func() error {
 		v.W.Header().Set("Content-Type", "application/zip")
 		v.W.Header().Set("Content-Disposition", disposition("attachment", album.FolderOf(name)+".zip"))
 		if v.R.Method == http.MethodHead {
@@ -126,7 +126,7 @@ func (z *zipping) file(at string, into *parcel.Folder) {
 	defer out.Close()
 	var w io.Writer
 	w, z.broken = into.File(out.Kind.Called(out.Info.Name), cmp.Or(out.Info.ModTime, out.Info.Created).In(z.Now().Location()), out.Kind.Class == kind.Text)
-	for b := make([]byte, 2*slice); z.broken == nil && err == nil; {
+	for b := make([]byte, 64<<10); z.broken == nil && err == nil; {
 		var n int
 		n, err = out.Read(b)
 		_, z.broken = w.Write(b[:n])

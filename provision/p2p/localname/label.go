@@ -8,6 +8,9 @@ import (
 
 const maxLabel = 63 // bytes (RFC 1035 §2.3.4)
 
+// Yielded stands behind the public label of a house when a site has that name.
+const Yielded = "-house"
+
 // Label makes a DNS label of a name: "Oak Street" is oak-street, "Łąkowa 7" is lakowa-7. A
 // name without letters gets a short one, always the same; an empty one gets none.
 func Label(name string) string {

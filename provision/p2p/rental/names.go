@@ -13,7 +13,7 @@ import (
 
 const (
 	// MaxNames is how many names of the internet a box may say it serves: its circle's,
-	// and one of each house.
+	// one of each house, and those of sites.
 	MaxNames = 128
 	nameLife = time.Hour // a box that still serves says so before
 )
@@ -92,7 +92,26 @@ func (r *Rental) houseOf(circle ident.CircleID, name string) []ident.BoxID {
 	if of := r.names[below]; of == nil || of.circle != circle {
 		return nil
 	}
-	return localname.Of(r.circles[circle].roster).In(label)
+	labels := localname.Of(r.circles[circle].roster)
+	if boxes := labels.In(label); len(boxes) > 0 {
+		return boxes
+	}
+	return labels.In(strings.TrimSuffix(label, localname.Yielded))
+}
+
+// ForPeople reports whether a name is that of a circle or of one of its houses, and not of a site.
+func (r *Rental) ForPeople(name string) bool {
+	if r == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for other, c := range r.names {
+		if _, below, _ := strings.Cut(other, "."); (other == name || below == name) && len(r.houseOf(c.circle, other)) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // Named returns the boxes that serve any name, those of one circle together.

@@ -1,0 +1,107 @@
+// Package line keeps visitors from taking the line, the memory and the processor of a house. Those of all
+// links and all sites have one share together. Whoever is at home has no bound.
+package line
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"redhen/provision/p2p/netaddr"
+)
+
+const (
+	usualRate = 2_500_000 // bytes a second, where the keeper has not said what the line takes
+	slice     = 16 << 10  // bytes that one visitor gets before it is another's turn
+)
+
+// Why a visitor gets no answer now.
+var (
+	ErrBusy  = errors.New("line: too many at once")
+	ErrSpent = errors.New("line: the month's bytes are sent")
+)
+
+// Config is what a Line stands on.
+type Config struct {
+	// Sends is how many bytes a second the keeper gives of the line; nil or zero: they have not said.
+	Sends func() int64
+	// File keeps the month over a restart; empty: nothing does.
+	File string
+	// Monthly is how many bytes visitors get in 30 days; zero: 100 GB.
+	Monthly int64
+	Logger  *slog.Logger // nil: none
+}
+
+// Line is the share of the visitors. It is safe for concurrent use.
+type Line struct {
+	// Files are the large ones that are being sent.
+	Files Places
+
+	cfg     Config
+	month   *month
+	crowd   crowd
+	works   Places // answers that are being made
+	answers Places // that are being made or sent
+	films   Places
+
+	mu   sync.Mutex // guards free
+	free time.Time  // from when on the line is
+}
+
+// New returns a Line. It notes the month only while Run does.
+func New(cfg Config) *Line {
+	if cfg.Sends == nil {
+		cfg.Sends = func() int64 { return 0 }
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	return &Line{cfg: cfg, month: openMonth(cfg), Files: NewPlaces(16), works: NewPlaces(2), answers: NewPlaces(96), films: NewPlaces(3)}
+}
+
+// Outside reports whether an address is one of the internet.
+func Outside(from netip.Addr) bool { return netaddr.IsPublic(from.Unmap()) }
+
+func source(r *http.Request) netip.Addr {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // zero is at home
+	return from.Addr().Unmap()
+}
+
+// rate is in bytes a second.
+func (l *Line) rate() int64 {
+	if given := l.cfg.Sends(); given > 0 {
+		return max(given/2, 2*slice)
+	}
+	return usualRate
+}
+
+// Take waits until it is the turn of so many bytes, and counts them.
+func (l *Line) Take(ctx context.Context, n int) error {
+	rate := l.rate()
+	l.mu.Lock()
+	now := time.Now()
+	wait := max(l.free.Sub(now), 0)
+	l.free = now.Add(wait + time.Duration(n)*time.Second/time.Duration(rate))
+	l.mu.Unlock()
+	if err := pause(ctx, wait); err != nil {
+		return err
+	}
+	l.month.count(int64(n))
+	return nil
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,63 @@
+package line
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// deaf is how long a visitor may take no byte; then they lose their place.
+const deaf = time.Minute
+
+// Pace has an answer go out at the pace of visitors, and only while holds, which is asked once a second,
+// returns nil. Its error is ErrSpent.
+func (l *Line) Pace(w http.ResponseWriter, r *http.Request, holds func() error) (http.ResponseWriter, error) {
+	outside, looked := Outside(source(r)), time.Now()
+	if outside && l.Month().Spent() {
+		return w, ErrSpent
+	}
+	return &paced{w, r.Context(), func(ctx context.Context, n int) error {
+		if time.Since(looked) >= time.Second {
+			if err := holds(); err != nil {
+				return err
+			}
+			looked = time.Now()
+		}
+		if !outside {
+			return nil
+		}
+		return l.Take(ctx, n)
+	}}, nil
+}
+
+// paced is an answer to a visitor.
+type paced struct {
+	http.ResponseWriter
+	request context.Context
+	turn    func(ctx context.Context, n int) error
+}
+
+// Unwrap is for http.ResponseController.
+func (p *paced) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+
+// Write sends slice by slice.
+func (p *paced) Write(b []byte) (sent int, err error) {
+	for part := range slices.Chunk(b, slice) {
+		if err := p.turn(p.request, len(part)); err != nil {
+			return sent, err
+		}
+		n, err := p.write(part)
+		if sent += n; err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
+
+func (p *paced) write(part []byte) (int, error) {
+	conn := http.NewResponseController(p.ResponseWriter)
+	conn.SetWriteDeadline(time.Now().Add(deaf)) // not every test has a connection
+	defer conn.SetWriteDeadline(time.Time{})
+	return p.ResponseWriter.Write(part)
+}
