@@ -38,6 +38,7 @@ type echo struct {
 type conn struct {
 	since time.Time
 	asked time.Time      // of the beat that waits for its echo; zero = none does. Guarded by Host.mu.
+	trip  time.Duration  // the last one. Guarded by Host.mu.
 	rtt   time.Duration  // smoothed; 0 = not measured. Guarded by Host.mu.
 	seen  netip.AddrPort // our address as the other saw it first. Guarded by Host.mu.
 }
@@ -216,6 +217,7 @@ func (h *Host) learn(st *conn, rtt time.Duration, raw []byte) error {
 	}
 	h.mu.Lock()
 	first := st.rtt == 0
+	st.trip = rtt
 	if first {
 		st.rtt = rtt
 	} else {

@@ -49,6 +49,7 @@ type Link struct {
 	Via   ident.BoxID   // the relaying member, while Relayed
 	Since time.Time     // when the connection began, or when it was lost; zero = never connected
 	RTT   time.Duration // smoothed; 0 = not measured
+	Trip  time.Duration // of the last beat alone
 	Addr  string        // the other end, as a multiaddr
 
 	// Ignored is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.
@@ -348,7 +349,7 @@ func (h *Host) describe(l *link) Link {
 	c := conns[0]
 	out.Since, out.Addr = c.Stat().Opened, c.RemoteMultiaddr().String()
 	if st := h.conns[c]; st != nil {
-		out.RTT = st.rtt
+		out.RTT, out.Trip = st.rtt, st.trip
 	}
 	if state == Relayed {
 		if via, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_P2P); err == nil {
