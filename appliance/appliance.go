@@ -36,6 +36,7 @@ import (
 	"redhen/appliance/marriage"
 	"redhen/appliance/parting"
 	"redhen/appliance/reminder"
+	"redhen/appliance/site/gate"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
 	"redhen/appliance/tongue"
@@ -163,6 +164,7 @@ type Appliance struct {
 	socket   net.Listener     // of programs on this machine
 	http     net.Listener     // of people; nil = none
 	pages    *web.Server      // nil without http
+	siteGate *gate.Gate       // likewise
 	apps     *cloud.Door      // nil without http
 	shared   shared           // by the pages and the apps
 	tongues  *tongue.Tongues  // in which language people are spoken to

@@ -87,6 +87,8 @@ func (a *Appliance) openDoors() (err error) {
 		cfg.FreeName = a.public.domain
 		cfg.Fresh = (&freshBoxes{ask: localname.Ask, now: time.Now}).list
 	}
+	a.siteGate = a.newGate()
+	cfg.Gate = a.siteGate
 	a.pages, err = web.New(cfg)
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
@@ -240,7 +242,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
 	return a.publicGate(a.recalled(ctx, &nameDoor{
-		names: a.public.domain.Names, held: a.public.certs.Has, next: a.apps.Before(folderProgramsTo(davDoor, mux)), soon: http.HandlerFunc(a.pages.Soon),
+		names: a.public.domain.Names, held: a.public.certs.Has, next: a.siteGate.Before(a.apps.Before(folderProgramsTo(davDoor, mux))), soon: http.HandlerFunc(a.pages.Soon),
 	}))
 }
 

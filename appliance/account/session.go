@@ -151,10 +151,15 @@ func (a *Accounts) Verify(token string) (Session, error) {
 	if err != nil {
 		return Session{}, err
 	}
+	return a.verify(c)
+}
+
+// verify checks claims that their box has signed.
+func (a *Accounts) verify(c claims) (Session, error) {
 	var person directory.Account
 	var ok, ended bool
 	var box roster.Box
-	err = a.look(func(v directory.View) {
+	err := a.look(func(v directory.View) {
 		person, ok = v.Account(c.Account)
 		box, _ = v.Roster().Box(c.Box)
 		ended = a.cfg.Logouts.Ended(v, c.Account, c.number(), time.UnixMilli(c.Issued))

@@ -26,7 +26,11 @@ func (l *Links) End(ctx context.Context, who ident.AccountID, hash Hash) (everyw
 	} else if err != nil {
 		return false, err
 	}
-	drop := directory.DropLink{Space: k.Space, Hash: hash}
+	return l.end(ctx, k)
+}
+
+func (l *Links) end(ctx context.Context, k Link) (everywhere bool, err error) {
+	drop := directory.DropLink{Space: k.Space, Hash: k.Hash}
 	if l.decide(ctx, directory.Command{DropLink: &drop}) == nil {
 		return true, heardEverywhere(ctx)
 	}

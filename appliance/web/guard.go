@@ -29,7 +29,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
 	q := s.site.Request(w, r)
 	switch {
-	case !s.ownHost(r.Host):
+	case !s.OwnHost(r.Host):
 		q.Refuse(http.StatusMisdirectedRequest, "refuse.host")
 	case connect.FromApp(r): // which is no browser, and shows no cookie
 		s.connect.ServeApp(q)
@@ -86,9 +86,9 @@ func (s *Server) members(pattern string, fn page.Handler) {
 	})
 }
 
-// ownHost guards against DNS rebinding: a stranger's name that leads to our
+// OwnHost reports whether the pages answer at a host. It guards against DNS rebinding: a stranger's name that leads to our
 // address would make our pages theirs.
-func (s *Server) ownHost(hostport string) bool {
+func (s *Server) OwnHost(hostport string) bool {
 	host := page.HostOf(hostport)
 	if _, err := netip.ParseAddr(host); err == nil || host == page.CommonName || host == "localhost" {
 		return true

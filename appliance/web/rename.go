@@ -30,7 +30,7 @@ func (q *request) rename() error {
 	if q.OwnName() != old {
 		done.Lines = append(done.Lines, q.Say("names.address", "address", q.OwnURL(q.R)+"/"))
 	}
-	if !q.ownHost(q.R.Host) || page.HostOf(q.R.Host) == old && q.OwnName() != old {
+	if !q.OwnHost(q.R.Host) || page.HostOf(q.R.Host) == old && q.OwnName() != old {
 		return q.leadAfter(done)
 	}
 	q.Tell("/box", done)

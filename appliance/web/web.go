@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/parting"
 	"redhen/appliance/photos"
 	"redhen/appliance/preview"
+	"redhen/appliance/site/gate"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -50,6 +51,7 @@ import (
 	webparting "redhen/appliance/web/parting"
 	"redhen/appliance/web/room"
 	"redhen/appliance/web/tell"
+	"redhen/appliance/web/usher"
 	"redhen/appliance/web/visit"
 	webwifi "redhen/appliance/web/wifi"
 	"redhen/appliance/words"
@@ -267,6 +269,8 @@ type Config struct {
 	Uploads  *upload.Uploads
 	// Bring is for bringing photos in; without a Porter there are no pages for that.
 	Bring bring.Config
+	// Gate stands before the sites, and knows their addresses; nil: they have none.
+	Gate *gate.Gate
 	// Outside is for links.
 	Outside Outside
 	// Near are the other boxes of the circle on the network of this house.
@@ -372,7 +376,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, keepers.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, keepers.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, usher.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -475,6 +479,11 @@ func (s *Server) routes() {
 	s.mountKeepers()
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	s.mountLinks()
+	if s.cfg.Gate != nil {
+		visit := func(q *request) error { return usher.Visit(s.cfg.Gate, q.Request) }
+		s.open("GET "+gate.VisitPath, visit)
+		s.open("POST "+gate.VisitPath, visit)
+	}
 	if s.cfg.Bring.Porter != nil {
 		s.mount((&bring.Pages{Config: s.cfg.Bring, Spaces: s.cfg.Spaces, People: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	}

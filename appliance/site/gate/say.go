@@ -1,0 +1,118 @@
+package gate
+
+import (
+	"html/template"
+	"net/http"
+	"strings"
+
+	"redhen/appliance/site"
+	"redhen/appliance/words"
+	"redhen/raftnode/directory"
+)
+
+// asking is what a request is for, as far as its sender tells.
+type asking int
+
+const (
+	forPart    asking = iota // a picture, a script, what a form or a script sends; a frame, where browsers tell
+	forPage                  // a whole page
+	forEither                // a page or a frame: over plain http browsers do not say which
+	forProgram               // no browser asks
+)
+
+func (k *knock) asks() asking {
+	accept, told := k.r.Header["Accept"]
+	switch dest := k.r.Header.Get("Sec-Fetch-Dest"); {
+	case !k.reads():
+		return forPart
+	case dest == "document":
+		return forPage
+	case dest != "":
+		return forPart
+	case !told:
+		return forProgram
+	case strings.HasPrefix(accept[0], "text/html"):
+		return forEither
+	}
+	return forPart
+}
+
+// Refusal returns the key of the words for somebody who is not logged in, and may have come with a link.
+func Refusal(s site.Site, withLink bool) string {
+	switch {
+	case withLink:
+		return "gate.link.ended"
+	case s.Audience == directory.ForLinks:
+		return "gate.link"
+	case s.Audience == directory.ForMembers:
+		return "gate.makers"
+	}
+	return "gate.circle"
+}
+
+func (k *knock) words() *words.Words {
+	if k.who.Account == "" {
+		return words.For(k.r)
+	}
+	return k.cfg.Tongues.For(k.r, k.who.Account)
+}
+
+// saying is a page of the gate's own: one sentence, and perhaps a way on.
+type saying struct {
+	Lang, Text, Link, LinkText string
+	// Onward has the browser follow Link by itself; in a frame it goes to Framed instead.
+	Onward bool
+	Framed string
+}
+
+// sayingPage needs no other file: at a site's host name there is none of ours.
+var sayingPage = template.Must(template.New("").Parse(`<!doctype html>
+<html lang="{{.Lang}}"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{{or .Text .LinkText}}</title><link rel="icon" href="data:,">
+<style>
+html { color-scheme: light dark; font: 1.25rem/1.5 system-ui, sans-serif; background: #fbf7f0; color: #2b2420 }
+main { max-width: 24rem; margin: 28vh auto 0; padding: 0 1rem; text-align: center; text-wrap: balance }
+a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; background: #b3301c; color: #fff; font-size: .9rem; font-weight: 600; text-decoration: none }
+@media (prefers-color-scheme: dark) { html { background: #1c1815; color: #efe7dc } }
+</style>
+{{if .Onward}}<script>location.replace((top === self ? {{.Link}} : {{.Framed}}) + location.hash)</script>
+<noscript><meta http-equiv="refresh" content="0; url={{.Link}}"><main><a href="{{.Link}}">{{.LinkText}}</a></main></noscript>
+{{else}}<main><p>{{.Text}}</p>{{if .Link}}<p><a href="{{.Link}}">{{.LinkText}}</a></p>{{end}}</main>{{end}}
+</html>
+`))
+
+func (k *knock) say(status int, s saying) {
+	s.Lang = k.words().Lang()
+	k.w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	k.w.Header().Set("Cache-Control", "no-store")
+	k.w.WriteHeader(status)
+	_ = sayingPage.Execute(k.w, s) // the visitor has left
+}
+
+func (k *knock) refuse(status int, key string) { k.say(status, saying{Text: k.words().Say(key)}) }
+
+func (k *knock) fail(err error) {
+	k.cfg.Logger.Warn("site", "err", err)
+	k.refuse(http.StatusServiceUnavailable, "gate.later")
+}
+
+func (k *knock) redirect(to string) {
+	k.w.Header().Set("Cache-Control", "no-store")
+	k.w.Header().Set("Location", to)
+	k.w.WriteHeader(http.StatusSeeOther)
+}
+
+// onward leads a whole page to one address and a frame to another, or nowhere if that is empty. No script can read which.
+func (k *knock) onward(to, framed string) {
+	h := k.w.Header()
+	h.Del("Access-Control-Allow-Origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	if framed == "" {
+		h.Set("X-Frame-Options", "DENY")
+	}
+	if k.asks() != forEither {
+		k.redirect(to)
+		return
+	}
+	k.say(http.StatusOK, saying{Onward: true, Link: to, Framed: framed, LinkText: k.words().Say("onward.link")})
+}
