@@ -1,6 +1,8 @@
 package site
 
 import (
+	"context"
+
 	"redhen/appliance/space"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -15,9 +17,24 @@ func (s Sites) View(maker ident.AccountID, name string) (*space.FS, error) {
 	return s.Guarded(sp, maker), nil
 }
 
-// Guarded is View by the record. Every door gets a maker's view here. It does not read the Circle itself.
+// Guarded is View by the record. Every door gets a maker's view here. Each write asks the records
+// anew, for a view may be older than a change of the makers, and is held to the limits of a site.
+// It does not read the Circle itself.
 func (s Sites) Guarded(sp directory.Space, maker ident.AccountID) *space.FS {
-	return space.New(s.cfg.Whole(sp, maker))
+	cfg := s.cfg.Whole(sp, maker)
+	may := func() error {
+		_, err := s.InUse(maker, sp.Name, directory.Care)
+		return err
+	}
+	cfg.Store = guard{Store: cfg.Store, shard: sp.ID, may: may, apart: s.Circle.Apart}
+	room := cfg.Fits
+	cfg.Fits = func(ctx context.Context, size int64) error {
+		if err := Fits(0, size); room == nil || err != nil && !working(ctx) {
+			return err
+		}
+		return room(ctx, size)
+	}
+	return space.New(cfg)
 }
 
 // Shown returns a view of a site that only reads, and is nobody's.

@@ -105,6 +105,9 @@ func Explain(err error) Trouble { return ExplainIn(words.English(), err) }
 
 // ExplainIn returns the words for err in a language.
 func ExplainIn(w *words.Words, err error) Trouble {
+	if r, ok := errors.AsType[*Refusal](err); ok {
+		return said(w, ExplainIn(w, r.Is).Status, r.Code, r.Pairs...)
+	}
 	if e, ok := errors.AsType[*SameNameError](err); ok {
 		return said(w, http.StatusConflict, "same-name", "name", e.Name, "taken", e.Taken)
 	}
