@@ -19,6 +19,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/api"
+	"redhen/appliance/cookie"
 	"redhen/appliance/dav"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/ingress"
@@ -151,7 +152,8 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 	serve(a.socket, a.localGate(a.localDoor()))
 	if a.http != nil {
 		serve(a.http, a.air.atDoor(a.publicDoors(ctx), a.claimed))
-		serve(tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx))
+		secure, doors := tls.NewListener(a.public.here, a.public.certs.TLS()), a.publicDoors(ctx)
+		group.Go(func() error { return a.serveHeaders(ctx, secure, doors, cookie.MaxHeader) })
 		group.Go(func() error { return a.pages.Run(ctx) })
 	}
 	if a.links != nil {
@@ -164,6 +166,11 @@ func (a *Appliance) serveDoors(ctx context.Context) error {
 }
 
 func (a *Appliance) serveDoor(ctx context.Context, l net.Listener, h http.Handler) error {
+	return a.serveHeaders(ctx, l, h, maxHeader)
+}
+
+// serveHeaders is serveDoor for requests whose headers have up to so many bytes.
+func (a *Appliance) serveHeaders(ctx context.Context, l net.Listener, h http.Handler, maxHeader int) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end() // requests that outlive lastAnswers are broken off
 	srv := &http.Server{
@@ -242,7 +249,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
 	return a.publicGate(a.recalled(ctx, &nameDoor{
-		names: a.public.domain.Names, held: a.public.certs.Has, next: a.siteGate.Before(a.apps.Before(folderProgramsTo(davDoor, mux))), soon: http.HandlerFunc(a.pages.Soon),
+		names: a.public.domain.Names, held: a.public.certs.Has, next: a.behindSites(a.apps.Before(folderProgramsTo(davDoor, mux))), soon: http.HandlerFunc(a.pages.Soon),
 	}))
 }
 

@@ -30,7 +30,7 @@ func (q *request) user() (any, error) {
 // appPassword gives an app that came with the person's own password one for itself. At 403 it keeps the one that it has.
 func (q *request) appPassword() (any, error) {
 	_, password, _ := q.r.BasicAuth()
-	if account.IsDevicePassword(password) || q.r.Header.Get("Sec-Fetch-Site") == "cross-site" {
+	if account.IsDevicePassword(password) || strings.HasSuffix(q.r.Header.Get("Sec-Fetch-Site"), "-site") {
 		return nil, refused(http.StatusForbidden)
 	}
 	password, err := q.cfg.Devices.LetAppIn(q.r.Context(), q.who.Login, q.r.UserAgent())

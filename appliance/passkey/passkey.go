@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/cookie"
 	"redhen/appliance/tongue"
 	"redhen/appliance/web/page"
 	"redhen/appliance/words"
@@ -124,11 +125,11 @@ func (d *door) guarded(next http.Handler) http.Handler {
 
 // who is logged in, false for nobody.
 func (d *door) who(r *http.Request) (account.Session, bool) {
-	c, err := r.Cookie(page.SessionCookie)
-	if err != nil {
+	token, ok := cookie.Token(r)
+	if !ok {
 		return account.Session{}, false
 	}
-	s, err := d.Sessions.Verify(c.Value)
+	s, err := d.Sessions.Verify(token)
 	return s, err == nil && s.Host == page.HostOf(r.Host)
 }
 

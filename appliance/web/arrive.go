@@ -184,7 +184,7 @@ func (q *request) arrivePage() error {
 	case ok && q.Who.Name == a.login: // back again, or pressed twice
 		q.Redirect("/")
 		return nil
-	case ok && !a.used && (a.from != q.From() || q.Who.Account != ""):
+	case ok && !a.used && (a.from != q.From() || q.Who.Account != "" || q.R.TLS != nil): // there, a site may have led them here
 		return q.askToArrive(code, a)
 	}
 	return q.letIn(code)

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/account"
+	"redhen/appliance/cookie"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/web/connect"
 	"redhen/appliance/web/page"
@@ -13,15 +14,16 @@ const sessionCookie = page.SessionCookie
 
 // session returns whose request this is. At redhen.local nobody is logged in.
 func (s *Server) session(q *page.Request) (who account.Session, ok bool) {
-	c, err := q.R.Cookie(sessionCookie)
-	if err != nil || page.HostOf(q.R.Host) == page.CommonName {
+	shown, ok := cookie.Token(q.R)
+	if !ok || page.HostOf(q.R.Host) == page.CommonName {
 		return account.Session{}, false
 	}
-	if who, err = s.cfg.Sessions.Verify(c.Value); err != nil || who.Host != page.HostOf(q.R.Host) {
+	who, err := s.cfg.Sessions.Verify(shown)
+	if err != nil || who.Host != page.HostOf(q.R.Host) {
 		return account.Session{}, false
 	}
 	if who.Renew && q.R.Method == http.MethodGet {
-		if token, fresh, err := s.cfg.Sessions.Renew(c.Value); err == nil {
+		if token, fresh, err := s.cfg.Sessions.Renew(shown); err == nil {
 			s.setCookie(q, token)
 			who = fresh
 		}
@@ -124,10 +126,10 @@ func (q *request) enter(login, password string) error {
 // logout ends the session of this browser, so that a copy of its cookie opens nothing either.
 func (q *request) logout() error {
 	to := "/login"
-	if c, err := q.R.Cookie(sessionCookie); err == nil && !q.cfg.Sessions.Logout(q.R.Context(), c.Value) {
+	if token, ok := cookie.Token(q.R); ok && !q.cfg.Sessions.Logout(q.R.Context(), token) {
 		to += "?out=here"
 	}
-	http.SetCookie(q.W, &http.Cookie{Name: sessionCookie, Path: "/", MaxAge: -1, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+	cookie.Set(q.W, q.R, http.Cookie{Name: sessionCookie, Path: "/", MaxAge: -1})
 	q.Redirect(to)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/cookie"
 	"redhen/appliance/link"
 	"redhen/appliance/site"
 	"redhen/appliance/space"
@@ -44,7 +45,7 @@ func (k *knock) atHost(name string) {
 	h.Set("Referrer-Policy", "strict-origin-when-cross-origin")
 	h.Set("Origin-Agent-Cluster", "?1") // no document.domain
 	switch {
-	case !k.reads() && (!k.sentFrom(origin(k.r)) || page.Foreign(k.r)):
+	case !k.reads() && (!k.sentFrom(origin(k.r)) || cookie.Foreign(k.r)):
 		k.refuse(http.StatusForbidden, "gate.elsewhere")
 	case !k.find(name, k.r.URL.EscapedPath()):
 	case k.r.TLS == nil && (k.passed || !k.site.Shows("")):
@@ -129,7 +130,7 @@ func (k *knock) comeBack() {
 
 // cookie returns one of the host's, unless another site has caused the request.
 func (k *knock) cookie(name string) string {
-	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !page.Foreign(k.r) {
+	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !cookie.Foreign(k.r) {
 		return all[0].Value
 	}
 	return ""

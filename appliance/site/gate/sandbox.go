@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/cookie"
 	"redhen/appliance/link"
 	"redhen/appliance/site"
 	"redhen/appliance/web/page"
@@ -141,7 +142,7 @@ func (k *knock) opensToAll() bool { return link.IsKey(k.pass) || k.site.Shows(""
 
 // session is that of the circle's pages. At redhen.local nobody is logged in.
 func (k *knock) session() (account.Session, bool) {
-	token, ok := page.Token(k.r)
+	token, ok := cookie.Token(k.r)
 	if !ok || k.host() == page.CommonName {
 		return account.Session{}, false
 	}

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/cookie"
 	"redhen/appliance/organizer"
 	"redhen/appliance/web/page"
 	"redhen/appliance/words"
 )
 
 // zoneCookie has the time zone of the browser, which a script tells.
-const zoneCookie = "redhen_zone"
+const zoneCookie = cookie.Zone
 
 // week is seven days from a Monday.
 type week struct {

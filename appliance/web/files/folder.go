@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/cookie"
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
@@ -38,7 +39,7 @@ func (o order) words() string {
 }
 
 // orderCookie remembers how somebody likes lists, at this browser.
-const orderCookie = "redhen_order"
+const orderCookie = cookie.Order
 
 // order is how the list is wanted, or was last time. A choice is remembered for a year.
 func (p place) order() order {
@@ -51,7 +52,7 @@ func (p place) order() order {
 		return last
 	}
 	if asked != last {
-		http.SetCookie(p.W, &http.Cookie{Name: orderCookie, Value: string(asked), Path: "/files", MaxAge: 365 * 24 * 3600, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+		cookie.Set(p.W, p.R, http.Cookie{Name: orderCookie, Value: string(asked), Path: "/files", MaxAge: 365 * 24 * 3600})
 	}
 	return asked
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/cookie"
 	"redhen/appliance/words"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -48,11 +49,11 @@ func (q *Request) Speak(w *words.Words) {
 
 // Remember has the browser keep a language for the time when nobody is logged in; nil ends that.
 func (q *Request) Remember(w *words.Words) {
-	c := http.Cookie{Name: words.Cookie, Path: "/", MaxAge: -1, HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: q.R.TLS != nil}
+	c := http.Cookie{Name: words.Cookie, Path: "/", MaxAge: -1}
 	if w != nil {
 		c.Value, c.MaxAge = w.Lang(), int((365 * 24 * time.Hour).Seconds())
 	}
-	http.SetCookie(q.W, &c)
+	cookie.Set(q.W, q.R, c)
 }
 
 // OtherLanguages are those that a page offers to whoever is not logged in.

@@ -7,6 +7,7 @@ import (
 	"embed"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -132,14 +133,23 @@ func (v *visit) urlOf(door, path string) string {
 // path is what the address names.
 func (v *visit) path() (string, error) { return v.at.Path(v.R.Context(), v.R.PathValue("token")) }
 
-// The cookies. Each is sent to its link alone, and holds at every house.
+// The cookies. Each counts for its link alone, and holds at every house.
 const (
 	passwordCookie = "redhen_link"
 	guestCookie    = "redhen_guest" // the ID, a dot, the name in base64
 	cookieLife     = 400 * 24 * time.Hour
 )
 
+// place returns the name and the path of a cookie. On https it is one that none of the circle's sites can set; see package cookie.
+func (v *visit) place(name string) (_, path string) {
+	if v.R.TLS != nil {
+		return fmt.Sprintf("__Host-%s_%x", name, v.at.Hash[:6]), "/"
+	}
+	return name, v.base()
+}
+
 func (v *visit) cookie(name string) string {
+	name, _ = v.place(name)
 	if c, err := v.R.Cookie(name); err == nil {
 		return c.Value
 	}
@@ -147,8 +157,9 @@ func (v *visit) cookie(name string) string {
 }
 
 func (v *visit) setCookie(name, value string) {
+	name, path := v.place(name)
 	http.SetCookie(v.W, &http.Cookie{
-		Name: name, Value: value, Path: v.base(), MaxAge: int(cookieLife.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: v.R.TLS != nil,
+		Name: name, Value: value, Path: path, MaxAge: int(cookieLife.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: v.R.TLS != nil,
 	})
 }
 

@@ -156,9 +156,10 @@ for (const box of document.querySelectorAll("[data-copy]")) {
 
 // The week is told by the clock of whoever reads it, which only the browser knows.
 const week = document.querySelector("[data-zone]");
-const zone = `redhen_zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
+const [host, where] = location.protocol === "https:" ? ["__Host-", "; secure"] : ["", "calendar"];
+const zone = `${host}redhen_zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
 if (week && !document.cookie.split("; ").includes(zone)) {
-  document.cookie = `${zone}; path=/calendar; max-age=31536000; samesite=lax`;
+  document.cookie = `${zone}; path=/${where}; max-age=31536000; samesite=lax`;
   if (document.cookie.includes(zone) && !zone.endsWith(`=${week.dataset.zone}`)) location.reload();
 }
 
