@@ -227,7 +227,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davDoor := dav.New(dav.Config{
 		Auth:   dav.NewPasswords(a.accounts, account.Realm, nil),
-		Spaces: a.spaces(), Albums: a.Albums(), Tongues: a.tongues, Logger: a.log,
+		Spaces: a.spaces(), Albums: a.Albums(), Sites: a.Sites(), Tongues: a.tongues, Logger: a.log,
 	})
 	mux.Handle("/dav", davDoor)
 	mux.Handle("/dav/", davDoor)
@@ -318,7 +318,7 @@ func (a *Appliance) localDoor() http.Handler {
 	cfg := api.Config{
 		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a, Partings: a.partings, Torch: a.torch,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
-		Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
+		Sites: a.Sites(), Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
 	}
 	if a.updater != nil {
 		cfg.Updates = a.updater

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/marriage"
 	"redhen/appliance/parting"
+	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/tongue"
@@ -52,6 +53,7 @@ type Config struct {
 	Torch    *torch.Torch // nil: boxes get no other keepers here
 	Status   Status
 	Spaces   Spaces
+	Sites    site.Sites
 	Care     Care
 	Drills   Drills
 	Bakery   Bakery    // nil: the box does not run from a card
@@ -141,6 +143,7 @@ func New(cfg Config) http.Handler {
 	handle("GET /v1/spaces/{space}/tree", s.list)
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.file)
 	s.bringRoutes(mux)
+	s.siteRoutes(mux, handle)
 	mux.Handle("GET /metrics", status.Metrics(cfg.Status))
 	handle("/", func(*http.Request) (any, error) {
 		return nil, &Error{CodeBadRequest, "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}

@@ -20,35 +20,31 @@ var errAlbumStays = errors.New("dav: the folder of an album is not removed or mo
 
 // A spot is what a URL path names.
 type spot struct {
-	space string    // the folder that stands for the space; empty at the folder of all spaces, and for the own files of a mount
-	page  string    // the name of the space in the pages
-	album bool      // it is not the person's own
+	space string // the folder that stands for the space; empty at the folder of all spaces, and for the own files of a mount
+	page  string // the name of the space in the pages
+	album bool   // it is an album or a shared folder
+	site  bool
 	fs    *space.FS // nil at the folder of all spaces
 	path  string    // clean, inside the space
-}
-
-func (q *request) albums() ([]album.Album, error) {
-	if q.h.cfg.Albums == nil {
-		return nil, nil
-	}
-	return q.h.cfg.Albums.Of(q.account)
 }
 
 // inFolder finds a path in one of the folders below the door's prefix.
 func (q *request) inFolder(folder, p string) (at spot, err error) {
 	at = spot{space: folder, page: folder, path: p}
-	if at.fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, folder); !errors.Is(err, space.ErrNotFound) {
-		return at, err
+	if !q.isSite(folder) {
+		if at.fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, folder); !errors.Is(err, space.ErrNotFound) {
+			return at, err
+		}
 	}
-	all, err := q.albums()
+	all, err := q.shared()
 	if err != nil {
 		return at, err
 	}
-	i := slices.IndexFunc(all, func(a album.Album) bool { return a.Folder == folder })
+	i := slices.IndexFunc(all, func(s shared) bool { return s.folder == folder })
 	if i < 0 {
 		return at, space.ErrNotFound
 	}
-	at.page, at.album = all[i].Name, true
+	at.page, at.album, at.site = all[i].space, !all[i].site, all[i].site
 	at.fs, err = q.h.cfg.Spaces.Space(q.r.Context(), q.account, at.page)
 	return at, err
 }
@@ -63,6 +59,8 @@ func (q *request) refuseAtTop() error {
 		return nil
 	case q.album && (method == http.MethodDelete || method == "MOVE"):
 		return errAlbumStays
+	case q.site && (method == http.MethodDelete || method == "MOVE"):
+		return &space.Refusal{Is: space.ErrReadOnly, Code: "site-stays"}
 	}
 	return &refusal{http.StatusMethodNotAllowed, space.ErrIsDirectory}
 }

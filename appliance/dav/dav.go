@@ -54,6 +54,8 @@ type Config struct {
 	Spaces Spaces
 	// Albums has the folders beside those of Spaces, which gives the views of these, too; nil means none.
 	Albums Albums
+	// Sites has more such folders, for their makers; nil means none.
+	Sites Sites
 	// Tongues are the languages that people chose; nil leaves it to their programs.
 	Tongues *tongue.Tongues
 	// Prefix is the path at which the handler is mounted; "" means "/dav".

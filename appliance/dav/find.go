@@ -199,9 +199,9 @@ func (t *tree) loadSpaces(name string) error {
 		top.children = []*entry{t.add(door, space.Info{Name: path.Base(door), Dir: true, ModTime: top.info.ModTime})}
 		return nil
 	}
-	albums, err := q.albums() // none is asked anything: it may be out of reach
-	for _, a := range albums {
-		top.children = append(top.children, t.add(path.Join(name, a.Folder), space.Info{Name: a.Folder, Dir: true, ModTime: a.Created}))
+	all, err := q.shared() // none is asked anything: it may be out of reach
+	for _, a := range all {
+		top.children = append(top.children, t.add(path.Join(name, a.folder), space.Info{Name: a.folder, Dir: true, ModTime: a.created}))
 	}
 	return err
 }

@@ -33,8 +33,17 @@ type Wish struct {
 	Key string
 }
 
-// Make makes an empty site for the circle; space.ErrOldBox below joint.Level.
+// Make makes a site for the circle, with an empty Public; space.ErrOldBox below joint.Level.
 func (s Sites) Make(ctx context.Context, who ident.AccountID, w Wish) (Site, error) {
+	site, err := s.enter(ctx, who, w)
+	if err == nil {
+		_, _ = s.Guarded(site.record, who).Mkdir(ctx, Public, space.WriteOptions{}) // it is there, or comes with the first publishing
+	}
+	return site, err
+}
+
+// enter puts a site into the records.
+func (s Sites) enter(ctx context.Context, who ident.AccountID, w Wish) (Site, error) {
 	title, err := joint.CleanTitle(w.Title)
 	if err != nil {
 		return Site{}, err

@@ -2,9 +2,11 @@ package site
 
 import (
 	"context"
+	"errors"
 
 	"redhen/appliance/space"
 	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 )
 
@@ -34,7 +36,23 @@ func (s Sites) Guarded(sp directory.Space, maker ident.AccountID) *space.FS {
 		}
 		return room(ctx, size)
 	}
+	if count := cfg.Usage; count != nil {
+		cfg.Usage = func(ctx context.Context) (space.Usage, error) { return usage(ctx, cfg.Store, count) }
+	}
 	return space.New(cfg)
+}
+
+// usage is the room of a site as its makers think of it: what is published, and how much more may be.
+func usage(ctx context.Context, store space.Store, whole func(context.Context) (space.Usage, error)) (space.Usage, error) {
+	u, err := whole(ctx)
+	if err != nil {
+		return u, err
+	}
+	if u.Used, err = store.Size(ctx, Public[1:]); errors.Is(err, catalog.ErrNotFound) {
+		err = nil
+	}
+	u.Available = max(min(u.Available, MaxBytes-u.Used), 0)
+	return u, err
 }
 
 // Shown returns a view of a site that only reads, and is nobody's.

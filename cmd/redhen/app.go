@@ -65,7 +65,7 @@ func (a *app) groups() []group {
 	return []group{
 		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.diaryCommand(), a.renameCommand(), a.roomCommand(), a.marryCommand(), a.nameCommand(), a.relayCommand()}},
-		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.scrubCommand(), a.unsentCommand()}},
+		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentCommand()}},
 		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.goneCommand(), a.replaceCommand(), a.takeoverCommand(), a.partCommand(), a.refoundCommand(), a.anewCommand(), a.drillCommand()}},
 		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.cardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
 		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireCommand()}},

@@ -56,7 +56,7 @@ func (c *circle) make(name string) site.Site {
 	files, err := c.oak.Sites().View(c.ada, name)
 	c.must(err)
 	for top, text := range map[string]string{site.Public: "all about ", site.Next: "soon about "} {
-		_, err = files.Mkdir(c.t.Context(), top, space.WriteOptions{})
+		_, err = files.ArriveFolder(c.t.Context(), top)
 		c.must(err)
 		_, err = files.Put(c.t.Context(), top+"/index.html", strings.NewReader(text+name), space.PutOptions{})
 		c.must(err)

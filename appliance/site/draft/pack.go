@@ -1,0 +1,56 @@
+package draft
+
+import (
+	"archive/zip"
+	"io"
+	"io/fs"
+)
+
+// Pack writes a folder as a ZIP for Zip. Of hidden files only the names go along, so that they can be told.
+// Links to files are followed.
+func Pack(w io.Writer, folder fs.FS) error {
+	z := zip.NewWriter(w)
+	err := fs.WalkDir(folder, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		if part, _ := hidden(name); part != "" {
+			if _, err = z.Create(name); err == nil && e.IsDir() {
+				return fs.SkipDir
+			}
+			return err
+		}
+		if e.IsDir() {
+			return nil
+		}
+		return packFile(z, folder, name)
+	})
+	if err != nil {
+		return err
+	}
+	return z.Close()
+}
+
+func packFile(z *zip.Writer, folder fs.FS, name string) error {
+	head := &zip.FileHeader{Name: name}
+	info, err := fs.Stat(folder, name)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() { // the box refuses it, in words
+		head.SetMode(fs.ModeSymlink)
+		_, err := z.CreateHeader(head)
+		return err
+	}
+	file, err := folder.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	head.Modified = orNow(info.ModTime())
+	body, err := z.CreateHeader(head)
+	if err == nil {
+		_, err = io.Copy(body, file)
+	}
+	return err
+}
