@@ -1,0 +1,1 @@
+window.secret = "eggs are under the hedge";
