@@ -248,9 +248,7 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.signOfLife)
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
-	return a.publicGate(a.recalled(ctx, &nameDoor{
-		names: a.public.domain.Names, held: a.public.certs.Has, next: a.behindSites(a.apps.Before(folderProgramsTo(davDoor, mux))), soon: http.HandlerFunc(a.pages.Soon),
-	}))
+	return a.publicGate(a.recalled(ctx, a.newNameDoor(a.behindSites(a.apps.Before(folderProgramsTo(davDoor, mux))))))
 }
 
 // folderProgramsTo leads programs that look for a folder to the door that has them, wherever

@@ -23,10 +23,12 @@ import (
 	"redhen/appliance/ingress"
 	"redhen/appliance/line"
 	"redhen/appliance/passkey"
+	"redhen/appliance/site/hosts"
 	"redhen/appliance/status"
 	"redhen/appliance/vault"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/rental"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -39,8 +41,9 @@ type public struct {
 	here   *ingress.Listener // visitors that this box serves
 	door   *ingress.Door     // nil: no door of this box's own
 	https  net.Listener      // of the door
-	line   *line.Line        // the share of the visitors of links and sites
-	floods floods            // at relays
+	hosts  *hosts.Hosts
+	line   *line.Line // the share of the visitors of links and sites
+	floods floods     // at relays
 }
 
 // ErrPublicDoor says that the door for visitors could not be opened.
@@ -58,15 +61,17 @@ func (a *Appliance) openPublic() (err error) {
 	p.domain, err = domain.New(domain.Config{
 		Self: a.key.BoxID(), Vault: p.vault, Roster: a.circle.Newest, Leads: a.leadsCircle, Links: a.host.Links,
 		AddrsOf: a.host.AddrsOf, Open: a.host.Open, Knock: ingress.Knock, Relays: a.host.HeldRelays, Logger: a.log,
-		WishFile: filepath.Join(a.cfg.Dir, statedir.Wish),
+		WishFile: filepath.Join(a.cfg.Dir, statedir.Wish), Sites: a.hasSites, Site: func(name string) bool { return p.hosts.Had(name) }, Rests: a.rests,
 	})
 	if err != nil {
 		return err
 	}
+	p.hosts = a.newHosts()
 	p.line = line.New(line.Config{
-		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
+		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, Trips: a.farTrips, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
 	})
 	p.here = ingress.NewListener(a.servesPublicly)
+	p.here.Declines = a.declines
 	a.host.Handle(ingress.Protocol, p2p.Doors, p.here.Receive)
 	a.host.Handle(ingress.FloodProtocol, p2p.Doors, a.hearFlood)
 	a.host.Handle(domain.KnockProtocol, p2p.Members, p.domain.Answer)
@@ -82,7 +87,7 @@ func (a *Appliance) openPublic() (err error) {
 		return fmt.Errorf("%w: %w", ErrPublicDoor, err)
 	}
 	p.door, err = ingress.NewDoor(ingress.Config{
-		Key: a.key, Route: a.routePublic, Open: a.host.Open, Here: p.here, Flooded: a.tellFlood, Logger: a.log,
+		Key: a.key, Route: a.routePublic, Open: a.host.Open, Here: p.here, Carries: a.passesOn, Flooded: a.tellFlood, Logger: a.log,
 	})
 	return err
 }
@@ -96,7 +101,7 @@ func (a *Appliance) leadsCircle(ctx context.Context) (leads, some bool) {
 // servesPublicly says whether this box answers for a public name now.
 func (a *Appliance) servesPublicly(name string, acme bool) bool {
 	if _, known := a.public.domain.BoxesFor(name); !known {
-		return false
+		return a.servesSite(name, acme)
 	}
 	return acme || servesHere(a.cfg.Dir) && a.public.certs.Has(name)
 }
@@ -106,43 +111,36 @@ func (a *Appliance) visitorNames() []string {
 	if !servesHere(a.cfg.Dir) {
 		return nil
 	}
-	return a.public.domain.Names()
+	names := append(a.public.domain.Names(), a.public.hosts.Served()...)
+	return names[:min(len(names), rental.MaxNames)]
 }
 
 // routePublic says who serves a name: the house it names, then this box, then the others, the
 // nearest first.
 func (a *Appliance) routePublic(name string) ingress.Route {
+	near := a.nearBoxes()
 	first, known := a.public.domain.BoxesFor(name)
 	if !known {
-		return ingress.Route{}
+		return a.routeSite(name, near)
 	}
-	r := ingress.Route{Known: true}
+	house := slices.DeleteFunc(slices.Clone(first), func(b ident.BoxID) bool { return !slices.Contains(near, b) })
+	others := slices.DeleteFunc(near, func(b ident.BoxID) bool { return slices.Contains(house, b) })
+	return ingress.Route{Known: true, Boxes: append(house, others...), House: len(house)}
+}
+
+// nearBoxes are this box, and then those in reach, the nearest first.
+func (a *Appliance) nearBoxes() []ident.BoxID {
 	links := a.host.Links()
 	slices.SortStableFunc(links, func(x, y p2p.Link) int {
 		return cmp.Or(cmp.Compare(y.State, x.State), cmp.Compare(x.RTT, y.RTT))
 	})
-	self := a.key.BoxID()
-	add := func(b ident.BoxID) {
-		if !slices.Contains(r.Boxes, b) {
-			r.Boxes = append(r.Boxes, b)
-		}
-	}
-	inReach := func(b ident.BoxID) bool {
-		return b == self || slices.ContainsFunc(links, func(l p2p.Link) bool { return l.Box == b && l.State != p2p.None })
-	}
-	for _, b := range first {
-		if inReach(b) {
-			add(b)
-		}
-	}
-	r.House = len(r.Boxes)
-	add(self)
+	boxes := []ident.BoxID{a.key.BoxID()}
 	for _, l := range links {
-		if inReach(l.Box) {
-			add(l.Box)
+		if l.State != p2p.None {
+			boxes = append(boxes, l.Box)
 		}
 	}
-	return r
+	return boxes
 }
 
 // servePublic keeps the name and serves visitors until ctx ends.
@@ -153,6 +151,7 @@ func (a *Appliance) servePublic(ctx context.Context) error {
 	group.Go(func() error { return p.vault.Run(ctx) })
 	group.Go(func() error { return p.domain.Run(ctx) })
 	group.Go(func() error { return p.certs.Run(ctx) })
+	group.Go(func() error { return p.hosts.Run(ctx) })
 	group.Go(func() error { return p.line.Run(ctx) })
 	group.Go(func() error { return a.followName(ctx) })
 	if p.door != nil {
@@ -171,6 +170,9 @@ func (a *Appliance) followName(ctx context.Context) error {
 		}
 		if err := a.afterTheft(ctx); err != nil && ctx.Err() == nil {
 			a.log.Warn("secrets that a box outside knows are not changed yet", "err", err)
+		}
+		if err := a.tellRest(ctx); err != nil && ctx.Err() == nil {
+			a.log.Warn("the circle is not told whether this house rests", "err", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -9,8 +9,8 @@ import (
 // newGate returns what stands before the sites.
 func (a *Appliance) newGate() *gate.Gate {
 	return gate.New(gate.Config{
-		Sites: a.Sites(), Server: a.siteServer(), Tickets: a.accounts, Links: a.links, Tongues: a.tongues, Logger: a.log,
-		Own: func(host string) bool { return a.pages.OwnHost(host) }, Names: a.public.domain.Names,
+		Sites: a.Sites(), Server: a.public.line.Sites(a.siteServer()), Tickets: a.accounts, Links: a.links, Tongues: a.tongues, Logger: a.log,
+		Own: func(host string) bool { return a.pages.OwnHost(host) }, Names: a.public.domain.Names, SiteOf: a.public.hosts.SiteOf, Hosts: a.public.hosts.Of,
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package certs holds the certificates of the circle's public name. They are obtained
+// Package certs holds the certificates of the circle's public name, and of its sites' domains. They are obtained
 // by ACME and lie, with their keys, sealed in the circle shard: any box renews them
 // under a lease, any box serves them. A box that is apart goes on with those it has.
 package certs
@@ -38,6 +38,8 @@ type Order struct {
 	Resolvers  []string // see whether proofs have arrived; empty: the machine's
 	// Mark is any text that changes when the above does.
 	Mark string
+	// Era is for Own: any text that changes when somebody outside knows the keys.
+	Era string
 }
 
 func (o Order) names() []string {
@@ -59,6 +61,7 @@ type Certs struct {
 	cfg     Config
 	log     *zap.Logger
 	storage *storage
+	own     *Own
 
 	mu      sync.Mutex // guards what follows
 	order   Order
@@ -80,7 +83,7 @@ func New(cfg Config) (*Certs, error) {
 	if cfg.Look == 0 {
 		cfg.Look = certmagic.DefaultRenewCheckInterval
 	}
-	return &Certs{cfg: cfg, log: newZap(cfg.Logger), storage: newStorage(cfg.Vault)}, nil
+	return &Certs{cfg: cfg, log: newZap(cfg.Logger), storage: newStorage(cfg.Vault), own: &Own{cfg: cfg, parsed: map[string]*ownCert{}}}, nil
 }
 
 // Want has the certificates of an order obtained, renewed and served from now on; those
@@ -186,6 +189,9 @@ func (c *Certs) TLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1", "acme-tls/1"},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if cert, err := c.own.answer(hello); cert != nil || err != nil {
+				return cert, err
+			}
 			c.mu.Lock()
 			magic := c.magic
 			c.mu.Unlock()

@@ -1,7 +1,7 @@
 // Package domain keeps the public name of a circle pointing at its houses. One box at a
 // time, the leader of the circle's own records, knocks at the addresses where houses
 // may be reached from outside, and writes those that answer into the name server: for
-// the name itself, and for one name per house. Any box that is left can go on, since
+// the name itself, for one name per house, and for all others below it, which are the sites'. Any box that is left can go on, since
 // the settings lie sealed with all of them.
 package domain
 
@@ -20,7 +20,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
-	"redhen/provision/p2p/localname"
 	"redhen/provision/p2p/rental"
 	"redhen/provision/roster"
 )
@@ -41,6 +40,11 @@ type Config struct {
 	// Knock finds out whether a box's public door answers at an address.
 	Knock func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 
+	// Sites reports whether the circle can have sites, and Site whether one has a name, or ever had it; nil: no.
+	Sites func() bool
+	Site  func(name string) bool
+	// Rests reports whether a box has sent visitors all that it gives for now; nil: none has.
+	Rests func(ident.BoxID) bool
 	// Relays are rented relays that bring visitors; nil: none.
 	Relays func() []addrbook.Rented
 	// Lookup asks for the addresses of a name; nil: the machine's resolver.
@@ -88,6 +92,12 @@ func New(cfg Config) (*Domain, error) {
 	}
 	if cfg.Relays == nil {
 		cfg.Relays = func() []addrbook.Rented { return nil }
+	}
+	if cfg.Sites == nil || cfg.Site == nil {
+		cfg.Sites, cfg.Site = func() bool { return false }, func(string) bool { return false }
+	}
+	if cfg.Rests == nil {
+		cfg.Rests = func(ident.BoxID) bool { return false }
 	}
 	if cfg.Provider == nil {
 		cfg.Provider = NewProvider
@@ -143,10 +153,8 @@ func (d *Domain) names() (own, others []string) {
 	if name == "" {
 		return nil, nil
 	}
-	r := d.cfg.Roster()
-	labels := localname.Of(r)
-	for _, h := range r.Houses() {
-		for i, label := range labels.House(h.ID) {
+	for _, labels := range d.labels(d.cfg.Roster()) {
+		for i, label := range labels {
 			if i == 0 {
 				own = append(own, label+"."+name)
 			} else {
@@ -173,8 +181,13 @@ func (d *Domain) BoxesFor(name string) (boxes []ident.BoxID, known bool) {
 	if !ok {
 		return nil, false
 	}
-	boxes = localname.Of(d.cfg.Roster()).In(label)
-	return boxes, len(boxes) > 0
+	r := d.cfg.Roster()
+	for id, labels := range d.labels(r) {
+		if h, _ := r.House(id); slices.Contains(labels, label) {
+			return h.Boxes, len(h.Boxes) > 0
+		}
+	}
+	return nil, false
 }
 
 // Trouble says what keeps the name from leading home.

@@ -194,7 +194,7 @@ func (d *Domain) hosts(s Settings, open map[ident.BoxID][]netip.Addr) []Host {
 	all = sorted(all)
 	r := d.cfg.Roster()
 	hosts := []Host{{s.Domain, all}}
-	labels := localname.Of(r)
+	labels := d.labels(r)
 	for _, h := range r.Houses() {
 		var own []netip.Addr
 		for _, b := range h.Boxes {
@@ -203,15 +203,38 @@ func (d *Domain) hosts(s Settings, open map[ident.BoxID][]netip.Addr) []Host {
 		if len(own) == 0 {
 			own = all
 		}
-		for _, label := range labels.House(h.ID) {
+		for _, label := range labels[h.ID] {
 			hosts = append(hosts, Host{label + "." + s.Domain, sorted(own)})
 		}
 	}
-	for _, label := range labels.Left() {
+	for _, label := range localname.Of(r).Left() {
 		hosts = append(hosts, Host{Name: label + "." + s.Domain})
+	}
+	for _, h := range r.Houses() { // what a house has left to a site: its records would stand before the wildcard
+		for _, label := range localname.Of(r).House(h.ID) {
+			if !slices.Contains(labels[h.ID], label) {
+				hosts = append(hosts, Host{Name: label + "." + s.Domain})
+			}
+		}
+	}
+	if d.wild(s) {
+		hosts = append(hosts, Host{"*." + s.Domain, d.forVisitors(open, all)})
 	}
 	slices.SortFunc(hosts[1:], func(a, b Host) int { return strings.Compare(a.Name, b.Name) })
 	return hosts
+}
+
+// forVisitors leaves out the doors of houses that rest, while there are others: what a door passes on takes its line, too.
+func (d *Domain) forVisitors(open map[ident.BoxID][]netip.Addr, all []netip.Addr) (list []netip.Addr) {
+	for box, addrs := range open {
+		if !d.cfg.Rests(box) {
+			list = append(list, addrs...)
+		}
+	}
+	if len(list) == 0 {
+		return all
+	}
+	return sorted(list)
 }
 
 func sorted(list []netip.Addr) []netip.Addr {

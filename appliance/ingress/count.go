@@ -28,6 +28,7 @@ type count struct {
 
 	mu      sync.Mutex // guards what follows
 	open    int
+	guests  int // of those, for sites
 	sources map[netip.Prefix]*source
 	boxes   map[ident.BoxID]int
 	since   time.Time // when refused began to be counted
@@ -133,11 +134,30 @@ func (c *count) refuse(now time.Time) {
 	}
 }
 
-// pass counts a connection to a box, until leave is called.
-func (c *count) pass(to ident.BoxID) (leave func(), ok bool) {
+// forGuests is how many of so many connections the visitors of sites may have.
+func forGuests(limit int) int { return limit - limit/4 }
+
+// guest counts a connection as one for a site, until leave is called.
+func (c *count) guest() (leave func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.boxes[to] >= c.limits.PerBox {
+	if c.guests >= forGuests(c.limits.Open) {
+		c.refuse(c.now())
+		return nil, false
+	}
+	c.guests++
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.guests--
+	}, true
+}
+
+// pass counts a connection to a box, until leave is called.
+func (c *count) pass(to ident.BoxID, guest bool) (leave func(), ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.boxes[to] >= c.limits.PerBox || guest && c.boxes[to] >= forGuests(c.limits.PerBox) {
 		return nil, false
 	}
 	c.boxes[to]++

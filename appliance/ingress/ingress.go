@@ -59,6 +59,8 @@ type Route struct {
 	// House is how many of Boxes, the first, are of the house that the name asks for. They
 	// come before the box that the visitor was at last.
 	House int
+	// Guests says that the name is a site's. Its visitors leave a quarter of all connections to the circle's people.
+	Guests bool
 }
 
 // Config is what a Door stands on. Key and Route are needed.
@@ -70,6 +72,8 @@ type Config struct {
 	Open func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	// Here takes the connections that this box serves; nil: none.
 	Here *Listener
+	// Carries is asked before bytes of another box go to a site's visitor, and may hold them back; nil: nothing does.
+	Carries func(ctx context.Context, to netip.Addr, n int) error
 	// Flooded hears, at most once an hour, that many visitors are turned away.
 	Flooded func(Flood)
 	Limits  Limits
@@ -177,6 +181,14 @@ func (d *Door) receive(ctx context.Context, c net.Conn, from netip.AddrPort) {
 		d.count.rude(from.Addr())
 		hangUp(c)
 		return
+	}
+	if route.Guests {
+		leave, ok := d.count.guest()
+		if !ok {
+			hangUp(c)
+			return
+		}
+		defer leave()
 	}
 	c.SetDeadline(time.Time{})
 	d.pass(ctx, c, from, h, route)

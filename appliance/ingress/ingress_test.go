@@ -324,10 +324,10 @@ func TestOneSourceCannotTakeAllRoom(t *testing.T) {
 	if c.open != 10 {
 		t.Errorf("%d open, want 10", c.open)
 	}
-	if _, ok := c.pass("x"); !ok {
+	if _, ok := c.pass("x", false); !ok {
 		t.Error("the first to a box was refused")
 	}
-	if _, ok := c.pass("x"); ok {
+	if _, ok := c.pass("x", false); ok {
 		t.Error("a second to a box that takes one")
 	}
 }

@@ -17,6 +17,10 @@ import (
 // Listener gives the visitors that doors brought here, from this box's own and from
 // others. The address of each connection is the client's.
 type Listener struct {
+	// Declines says that visitors of a name are taken from this box's own door alone, which has tried
+	// the others then; nil: of none. It is set before the first one comes.
+	Declines func(name string) bool
+
 	ready func(name string, acme bool) bool
 	queue chan net.Conn
 
@@ -95,7 +99,8 @@ func (l *Listener) Receive(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 		return
 	}
 	from, err := netip.ParseAddrPort(p.From)
-	if err != nil || !l.ready(cleanName(p.Name), p.Acme) || len(l.queue) == cap(l.queue) {
+	name := cleanName(p.Name)
+	if err != nil || !l.ready(name, p.Acme) || !p.Acme && l.Declines != nil && l.Declines(name) || len(l.queue) == cap(l.queue) {
 		wire.Write(s, taken{}) // whoever asked goes elsewhere either way
 		return
 	}

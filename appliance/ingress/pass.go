@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,11 @@ import (
 const (
 	maxPrelude = 512 // bytes
 	passWithin = 3 * time.Second
-	passTries  = 4
 	passBuffer = 16 << 10
 )
+
+// Tries is to how many boxes of a Route a door tries to bring a visitor.
+const Tries = 4
 
 // prelude is what a door says to the box that serves, before the client's bytes.
 type prelude struct {
@@ -55,7 +58,7 @@ func (d *Door) order(from netip.Addr, r Route) []ident.BoxID {
 // pass brings a client to the first box that takes it.
 func (d *Door) pass(ctx context.Context, c net.Conn, from netip.AddrPort, h hello, r Route) {
 	boxes := d.order(from.Addr(), r)
-	for _, box := range boxes[:min(len(boxes), passTries)] {
+	for _, box := range boxes[:min(len(boxes), Tries)] {
 		if box == d.self {
 			if d.cfg.Here != nil && d.cfg.Here.offer(ctx, replay(c, h.raw), from, h) {
 				return
@@ -65,7 +68,7 @@ func (d *Door) pass(ctx context.Context, c net.Conn, from netip.AddrPort, h hell
 		if d.cfg.Open == nil {
 			continue
 		}
-		leave, ok := d.count.pass(box)
+		leave, ok := d.count.pass(box, r.Guests)
 		if !ok {
 			continue
 		}
@@ -76,6 +79,9 @@ func (d *Door) pass(ctx context.Context, c net.Conn, from netip.AddrPort, h hell
 			continue
 		}
 		d.habits.note(from.Addr(), box)
+		if r.Guests && d.cfg.Carries != nil {
+			s = carried{s, func(n int) error { return d.cfg.Carries(ctx, from.Addr(), n) }}
+		}
 		join(c, s, d.cfg.Limits.Idle)
 		leave()
 		return
@@ -108,6 +114,20 @@ func (d *Door) reach(ctx context.Context, box ident.BoxID, from netip.AddrPort, 
 	}
 	s.SetDeadline(time.Time{})
 	return s, nil
+}
+
+// carried is a stream whose bytes wait for their turn.
+type carried struct {
+	p2p.Stream
+	turn func(n int) error
+}
+
+func (c carried) Read(b []byte) (int, error) {
+	n, err := c.Stream.Read(b)
+	if n > 0 {
+		err = cmp.Or(c.turn(n), err)
+	}
+	return n, err
 }
 
 // half is one end that can be closed for writing alone.

@@ -11,13 +11,12 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 )
 
-const (
-	usualRate = 2_500_000 // bytes a second, where the keeper has not said what the line takes
-	slice     = 16 << 10  // bytes that one visitor gets before it is another's turn
-)
+// slice is how many bytes one visitor gets before it is another's turn.
+const slice = 16 << 10
 
 // Why a visitor gets no answer now.
 var (
@@ -29,6 +28,8 @@ var (
 type Config struct {
 	// Sends is how many bytes a second the keeper gives of the line; nil or zero: they have not said.
 	Sends func() int64
+	// Trips are the last round trips to boxes in other houses; nil: there are none.
+	Trips func() map[ident.BoxID]time.Duration
 	// File keeps the month over a restart; empty: nothing does.
 	File string
 	// Monthly is how many bytes visitors get in 30 days; zero: 100 GB.
@@ -43,6 +44,7 @@ type Line struct {
 
 	cfg     Config
 	month   *month
+	gauge   *gauge
 	crowd   crowd
 	works   Places // answers that are being made
 	answers Places // that are being made or sent
@@ -57,10 +59,16 @@ func New(cfg Config) *Line {
 	if cfg.Sends == nil {
 		cfg.Sends = func() int64 { return 0 }
 	}
+	if cfg.Trips == nil {
+		cfg.Trips = func() map[ident.BoxID]time.Duration { return nil }
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Line{cfg: cfg, month: openMonth(cfg), Files: NewPlaces(16), works: NewPlaces(2), answers: NewPlaces(96), films: NewPlaces(3)}
+	return &Line{
+		cfg: cfg, month: openMonth(cfg), gauge: &gauge{trips: cfg.Trips, rate: firstRate},
+		Files: NewPlaces(16), works: NewPlaces(2), answers: NewPlaces(96), films: NewPlaces(3),
+	}
 }
 
 // Outside reports whether an address is one of the internet.
@@ -71,17 +79,20 @@ func source(r *http.Request) netip.Addr {
 	return from.Addr().Unmap()
 }
 
-// rate is in bytes a second.
-func (l *Line) rate() int64 {
+// rate is in bytes a second; held: somebody waits for the line.
+func (l *Line) rate(held bool) int64 {
 	if given := l.cfg.Sends(); given > 0 {
 		return max(given/2, 2*slice)
 	}
-	return usualRate
+	return l.gauge.now(held)
 }
 
 // Take waits until it is the turn of so many bytes, and counts them.
 func (l *Line) Take(ctx context.Context, n int) error {
-	rate := l.rate()
+	l.mu.Lock()
+	held := time.Until(l.free) > 0
+	l.mu.Unlock()
+	rate := l.rate(held)
 	l.mu.Lock()
 	now := time.Now()
 	wait := max(l.free.Sub(now), 0)

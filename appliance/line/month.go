@@ -14,7 +14,7 @@ const (
 	usualMonth = 100_000_000_000 // bytes
 	days       = 30
 	day        = 24 * time.Hour
-	noteEvery  = 5 * time.Minute
+	noteEvery  = time.Minute
 )
 
 // month counts what visitors got. Each day a thirtieth comes back; a house that has sent all rests until one has.
@@ -75,10 +75,12 @@ func (l *Line) Month() Month {
 	return m
 }
 
-// Run notes the month now and then, and when ctx ends. A power cut forgets some minutes.
+// Run notes the month now and then, and when ctx ends. A power cut forgets a thousandth of it.
 func (l *Line) Run(ctx context.Context) error {
-	for ended := l.cfg.File == ""; !ended; {
-		ended = pause(ctx, noteEvery) != nil
+	for ended := false; !ended; {
+		if ended = pause(ctx, noteEvery) != nil; !ended {
+			l.gauge.now(false) // it learns what beats take on a quiet line
+		}
 		if err := l.month.keep(l.cfg.File); err != nil {
 			l.cfg.Logger.Warn("what visitors got is not noted", "err", err)
 		}
@@ -93,7 +95,7 @@ func (m *month) keep(file string) error {
 	m.noted = min(m.noted, n.Sent)
 	due := n.Sent-m.noted > m.limit/1000 || n.Rests && n.Sent > m.noted
 	m.mu.Unlock()
-	if !due {
+	if !due || file == "" {
 		return nil
 	}
 	raw, err := json.Marshal(n)

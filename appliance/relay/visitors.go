@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -85,15 +86,20 @@ func (r *Relay) Visitors() (at string, closed []ClosedDoor) {
 
 // Knows reports whether a circle here has asked for the visitors of a name.
 func (r *Relay) Knows(name string) bool {
-	_, _, known := r.host.Serving(name)
-	return known
+	return r.route(name).Known
 }
 
 // route says which boxes serve a name: those of the house that it names, then the others
-// of the circle, which know the same people.
+// of the circle, which know the same people. A circle may have more sites than a box can name: whatever
+// lies right below its name goes to it.
 func (r *Relay) route(name string) ingress.Route {
 	house, others, known := r.host.Serving(name)
-	return ingress.Route{Known: known, Boxes: append(house, others...), House: len(house)}
+	if _, circle, _ := strings.Cut(name, "."); !known && r.host.ForPeople(circle) {
+		if house, others, known = r.host.Serving(circle); len(house) > 0 {
+			return ingress.Route{} // it lies below a house
+		}
+	}
+	return ingress.Route{Known: known, Boxes: append(house, others...), House: len(house), Guests: !r.host.ForPeople(name)}
 }
 
 // serveVisits takes visitors until ctx ends.

@@ -85,7 +85,7 @@ func (h *hut) join(t *testing.T, relay *Relay) *p2p.Host {
 	name, port := relay.Name()
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port))
 	host.UseRelays([]addrbook.Rented{{Box: name, At: at}}, func() [][]byte { return h.chain })
-	host.BringVisitors(func() []string { return []string{"hens.test"} })
+	host.BringVisitors(func() []string { return []string{"hens.test", "mill.hens.test", "oak.hens.test", "www.eggs.test"} })
 	host.Handle(ingress.Protocol, p2p.Doors, h.here.Receive)
 	runUntilEnd(t, host.Run)
 	return host
@@ -142,6 +142,14 @@ func TestVisitorsComeThroughARelay(t *testing.T) {
 	}
 	if page, err := visit("foxes.test"); err == nil {
 		t.Errorf("a name of nobody has the page %q", page)
+	}
+	for name, want := range map[string]string{
+		"hens.test": "people", "mill.hens.test": "people", "oak.hens.test": "guests", "www.eggs.test": "guests", "unnamed.hens.test": "guests",
+		"a.mill.hens.test": "", "a.www.eggs.test": "",
+	} {
+		if to := r.route(name); to.Known != (want != "") || to.Known && (len(to.Boxes) != 1 || to.Guests != (want == "guests")) {
+			t.Errorf("%s: %+v, want it for %q", name, to, want)
+		}
 	}
 	if used := r.host.Tenants()[0].Today; used < int64(len(story)) {
 		t.Errorf("of %d bytes for a visitor %d are counted for the circle's day", len(story), used)

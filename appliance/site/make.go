@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/provision/ident"
 	"redhen/provision/letters"
+	"redhen/provision/p2p/localname"
 	"redhen/raftnode/directory"
 )
 
@@ -87,7 +88,18 @@ func (s Sites) FreeName(title string) (name string, err error) {
 func taken(v directory.View, name string) bool {
 	_, somebody := v.AccountByName(name)
 	_, there := v.SpaceByName(name)
-	return somebody || there || directory.CheckSiteName(name) != nil || account.CheckName(name) != nil
+	return somebody || there || ofHouse(v, name) || directory.CheckSiteName(name) != nil || account.CheckName(name) != nil
+}
+
+// ofHouse reports whether a house has a label below the circle's name, had it, or gets it when it yields its own to a site.
+func ofHouse(v directory.View, name string) bool {
+	labels := localname.Of(v.Roster())
+	for more := true; more; name, more = strings.CutSuffix(name, localname.Yielded) {
+		if labels.In(name) != nil || slices.Contains(labels.Left(), name) {
+			return true
+		}
+	}
+	return false
 }
 
 // ShowTo says who sees a site.

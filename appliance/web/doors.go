@@ -61,8 +61,10 @@ func (q *request) world() string {
 	r := q.cfg.Circle.Roster()
 	self, _ := r.Box(q.cfg.Box)
 	for _, label := range localname.Of(r).House(self.House) {
-		if own := label + "." + n.Domain; slices.Contains(n.Names, own) {
-			return "https://" + own
+		for _, own := range []string{label + "." + n.Domain, label + localname.Yielded + "." + n.Domain} {
+			if slices.Contains(n.Names, own) {
+				return "https://" + own
+			}
 		}
 	}
 	return "https://" + n.Domain

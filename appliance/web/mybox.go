@@ -27,6 +27,8 @@ type boxBody struct {
 	Confirm     bool   // the figure waits for the keeper's yes
 	Upload      string // in megabits a second, empty for no limit
 	From, To    string // when the limit holds, "08:00"; both empty: always
+	Visitors    string // what they got of the line
+	Rests       string // says that they have had all, if so
 	Wifi        bool   // it has a radio
 	People      []hosted
 	OwnName     string // of the box, empty when it is called as its house
@@ -67,6 +69,7 @@ func (q *request) showBox(f *page.Form) error {
 	if wishes.LimitFrom != wishes.LimitTo {
 		body.From, body.To = clock(wishes.LimitFrom), clock(wishes.LimitTo)
 	}
+	body.Visitors, body.Rests = q.visitorsGot()
 	r, _ := q.cfg.Status.Report(q.R.Context()) // an empty one tells nothing
 	names := page.People(accounts)
 	for _, a := range accounts {

@@ -55,3 +55,15 @@ func (q *request) linkDoors() links.Doors {
 	}
 	return d
 }
+
+// visitorsGot tells a keeper what visitors had of the line; rests is empty until that is all.
+func (q *request) visitorsGot() (share, rests string) {
+	if q.cfg.Outside.Line == nil {
+		return "", ""
+	}
+	m := q.cfg.Outside.Line.Month()
+	if m.Spent() {
+		return "", q.Say("line.rests", "limit", q.Words.Bytes(m.Limit), "until", q.Words.When(m.Until, q.Now()))
+	}
+	return q.Say("line.share", "limit", q.Words.Bytes(m.Limit), "sent", q.Words.Bytes(m.Sent)), ""
+}
