@@ -46,6 +46,7 @@ require (
 	github.com/ulikunitz/xz v0.5.15 // unpacks an image that was downloaded
 	github.com/vishvananda/netlink v1.1.0 // the address of a box on that network
 	github.com/wneessen/go-mail v0.8.1 // mail to keepers: its form, and handing it to a server
+	github.com/yuin/goldmark v1.8.8 // Markdown as the pages of a site: CommonMark, with a tree that can be walked
 	go.etcd.io/bbolt v1.5.0 // the state file of a shard
 	go.etcd.io/raft/v3 v3.7.0 // consensus
 	go.uber.org/fx v1.24.0 // how libp2p takes the simulated internet in tests
