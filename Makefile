@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit raced sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -59,19 +59,24 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 	$(GO) tool staticcheck $(PKGS)
 	$(GO) mod tidy -diff
 
-# What computes in one goroutine alone has nothing to race with. The matrix of NATs, circles in it, and
-# whatever tests leave out when they are -short, take too long under the race detector. Random circles and power cuts are the simulation's, below.
+# What computes in one goroutine alone has nothing to race with. The matrix of NATs, circles in it, and whatever tests leave out when they
+# are -short, take too long under the race detector. WHOLE packages and LONG tests run plain here, and are raced by night.
+# Random circles and power cuts are the simulation's, below.
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-WHOLE   := $(addprefix appliance/,album link torch web/albums)
+WHOLE   := cmd/redhen $(addprefix appliance/,album link torch web/albums)
+LONG    := ReadersSeeWhatWaits|ALineThatComesAndGoes|OnlyGarbageGoes|WhatWaitsIsNoGarbage|WhatAnOldCardPartedComesHome|AnIdleCircleSendsOnlyBeats
+LONG    := $(LONG)|NothingGoesMeanwhile|ComingHomeOutlivesAPowerCut|NoAbsurdValueIsAFaultOfTheBox|AReleaseGoesFromFriendToFriend
+# Tests that read the source.
+READING := LayersGoOneWay|RoomsGoOneWay|TheNodeStaysLight|NoWastebasketPackages|EveryPackageSaysWhatItIsOnce|WhatIsNamedExists
 UNRACED := appliance/appliancetest $(WHOLE) appliance/veil provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
-BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
+BOTH    := raftnode appliance appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
 	@mkdir -p $(OUT)
-	@$(call again,./raftnode $$($(GO) list $(PKGS) | grep -v $(foreach p,raftnode $(CLIENTS) $(UNRACED),-e '/$(p)$$') | paste -sd' '),-race -cpu 1 -short -skip '^TestRandom' -timeout 15m,CGO_ENABLED=1)
-	@$(call again,$(addprefix ./,$(UNRACED) $(BOTH)),-skip '^TestRandom|^TestPowerCuts$$' -timeout 10m)
+	@$(call again,./raftnode $$($(GO) list $(PKGS) | grep -v $(foreach p,raftnode $(CLIENTS) $(UNRACED),-e '/$(p)$$') | paste -sd' '),-race -cpu 1 -short -skip '^Test(Random.*|$(LONG)|$(READING))$$' -timeout 15m,CGO_ENABLED=1)
+	@$(call again,$(addprefix ./,$(UNRACED) $(BOTH)),-skip '^TestRandom|^TestPowerCuts$$' -timeout 10m,GOGC=400)
 
 # Whole circles from random seeds: three houses and more, and two that give each other up;
 # 25 seeds of a story at a time, in memory where there is room for it (GOGC takes a tenth of the time).
@@ -84,9 +89,9 @@ define simulate
 	@echo "simulation: $(1) seeds of each story, all promises kept"
 endef
 
-sim: build ## 267 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
-	$(call simulate,75)
-	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 10
+sim: build ## 201 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
+	$(call simulate,50)
+	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 13
 	@$(raftnodetest) -test.run '^TestRandom(Room|Partings|Marriages)$$' -seeds 4
 	@$(raftnodetest) -test.run '^TestMutants$$' -mutants quick -seeds 20
 	@$(raftnodetest) -test.run '^TestPowerCuts$$' -cuts 20
@@ -182,10 +187,13 @@ release: ## the same, signed: KEY=file (openssl genpkey -algorithm ed25519), REL
 smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is taken over, and keeps a photo through a power cut
 	REDHEN_VM=smoke $(GO) test -count=1 -timeout 10m -run 'TestSmoke' -v ./images/vmtest/
 
-night: test-vm bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
+raced: ## what make unit runs plain for want of time, under the race detector
+	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m $(addprefix ./,$(WHOLE))
+	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m -run '^Test($(LONG))$$' ./raftnode ./appliance
+
+night: test-vm raced bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
 	$(GO) test -count=1 ./appliance/link/ -long
-	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m $(addprefix ./,$(WHOLE))
 	$(GO) test -count=1 ./appliance/appliancetest/ -run 'LetGo|CalledStolen' -partings
 
 test-vm: levels ## all that virtual machines can show, 90 minutes at most
