@@ -144,13 +144,15 @@ type SpaceFacts struct {
 	Copies int    // wanted
 	// Maker is what friends call the owner of an album. That has no Title here: a report is everybody's.
 	Maker string
+	// Site tells a website. It goes by its name, since its title may be for its makers alone.
+	Site bool
 
 	Account  ident.AccountID    // that owns it
 	Placed   []ident.BoxID      // where the circle wants its copies; boxes that are gone may be among them
 	Bereaved bool               // a box that is gone may have had one
 	Loss     *directory.Vacancy // nil unless the circle has noted that no box has it
 	People   []string           // the login names of its owner and members
-	Called   string             // the title of an album, for those people alone
+	Called   string             // the title of an album or a site, for those people alone
 }
 
 // Theft is a box that was marked as stolen.
@@ -190,6 +192,8 @@ func readSpace(v directory.View, s directory.Space, names map[ident.AccountID]st
 		f.Owner = names[s.Owner]
 	} else if s.Name == directory.AlbumName(s.ID) {
 		f.Title, f.Maker = "", names[s.Owner]
+	} else if s.Site != nil {
+		f.Title, f.Site = "", true
 	}
 	r := v.Roster()
 	p, _ := v.Placement(s.ID)

@@ -156,6 +156,8 @@ func (t *tally) spaces() []Space {
 		t.countHosts(&s, sf)
 		if sf.Maker != "" {
 			s.Title = t.f.Words.Say("space.albums", "name", sf.Maker)
+		} else if sf.Site {
+			s.Title = t.f.Words.Say("space.site", "name", sf.Name)
 		} else if s.Title == "" {
 			s.Title = titleWords(t.f.Words, orElse(sf.Owner, sf.Name))
 		}
