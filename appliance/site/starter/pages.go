@@ -1,4 +1,10 @@
 package starter
 
 // pages are the starters that are written in Markdown.
-func pages() []Starter { return nil }
+func pages() []Starter {
+	return []Starter{
+		{"page", "starter.page", "starter.page.about"},
+		{"club", "starter.club", "starter.club.about"},
+		{"invitation", "starter.invitation", "starter.invitation.about"},
+	}
+}
