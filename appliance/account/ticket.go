@@ -3,6 +3,7 @@ package account
 import (
 	"bytes"
 	"crypto/ed25519"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
@@ -22,14 +23,15 @@ type ticketBody struct {
 	Epoch   uint64  // of the account
 	Number  uint32  // of the session
 	Issued  uint32  // Unix time in seconds
+	Nonce   [3]byte // so that two tickets of one second differ
 }
 
 const (
 	ticketPurpose = "redhen ticket"
-	ticketSize    = 8 + 2 + 8 + 4 + 4 + ed25519.SignatureSize
+	ticketSize    = 8 + 2 + 8 + 4 + 4 + 3 + ed25519.SignatureSize
 )
 
-// Ticket returns one for a session that was verified, or for what OpenTicket gave. It is 120 letters that may stand in an address.
+// Ticket returns one for a session that was verified, or for what OpenTicket gave. It is 124 letters that may stand in an address.
 func (a *Accounts) Ticket(s Session, scope string) (string, error) {
 	person, err := a.byID(s.Account)
 	if err != nil {
@@ -37,6 +39,7 @@ func (a *Accounts) Ticket(s Session, scope string) (string, error) {
 	}
 	t := ticketBody{Epoch: person.Epoch, Number: s.number, Issued: uint32(a.cfg.Date().Unix())}
 	copy(t.Box[:], a.cfg.Key.Public())
+	rand.Read(t.Nonce[:]) // never fails (crypto/rand, Go 1.24)
 	id, err := hex.DecodeString(string(s.Account))
 	if err != nil || len(id) != len(t.Account) {
 		return "", fmt.Errorf("%w: %q", ErrUnknown, s.Account)

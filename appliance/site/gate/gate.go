@@ -15,7 +15,6 @@ import (
 	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/appliance/tongue"
-	"redhen/appliance/web/page"
 	"redhen/raftnode/directory"
 )
 
@@ -72,14 +71,27 @@ func New(cfg Config) *Gate {
 func (g *Gate) Before(doors http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		k := &knock{Gate: g, w: w, r: r}
-		if name, ok := g.cfg.SiteOf(page.HostOf(r.Host)); ok {
-			k.atHost(name)
-		} else if name, rest, ok := cutName(r.URL.EscapedPath()); ok && g.cfg.Own(r.Host) {
+		named, isSite := g.cfg.SiteOf(k.host())
+		name, rest, inSandbox := cutName(r.URL.EscapedPath())
+		switch {
+		case inSandbox && g.cfg.Own(r.Host):
 			k.inSandbox(name, rest)
-		} else {
+		case isSite && !g.cfg.Own(r.Host): // whatever a maker enters as a domain, the pages keep theirs
+			k.atHost(named)
+		case k.strayed():
+			k.refuse(http.StatusNotFound, "gate.nothing")
+		default:
 			doors.ServeHTTP(w, r)
 		}
 	})
+}
+
+// strayed reports whether a browser opens a sub-name of the circle that is nobody's: that of a site which has ended, for one.
+func (k *knock) strayed() bool {
+	if asks := k.asks(); asks != forPage && asks != forEither || k.cfg.Own(k.r.Host) {
+		return false
+	}
+	return slices.ContainsFunc(k.cfg.Names(), func(name string) bool { return strings.HasSuffix(k.host(), "."+name) })
 }
 
 // knock is one request on its way to a site.

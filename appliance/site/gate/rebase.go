@@ -36,6 +36,9 @@ func (w *rebased) WriteHeader(status int) {
 	seal(h)
 	w.status = status
 	kind, _, _ := strings.Cut(h.Get("Content-Type"), ";")
+	if kind == "application/pdf" { // not all browsers show one in a sandbox
+		h.Set("Content-Disposition", "attachment")
+	}
 	if status == http.StatusOK || status == http.StatusNotFound {
 		w.rewrite = map[string]func([]byte, string) []byte{"text/html": rebasePage, "text/css": rebaseStyle}[kind]
 	}

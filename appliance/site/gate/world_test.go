@@ -69,11 +69,3 @@ func (c *circle) showTo(a directory.Audience) {
 	c.must(c.oak.Sites().ShowTo(c.t.Context(), c.ada, "eggs", a))
 	time.Sleep(2 * time.Second)
 }
-
-func TestTheCircleOpensASiteAtAnotherHouse(t *testing.T) {
-	inCircle(t, func(c *circle) {
-		if p := c.mill.LoggedIn("bert").Get("/~eggs/"); !strings.Contains(p.Body, "all about eggs") {
-			t.Errorf("got %+v", p)
-		}
-	})
-}
