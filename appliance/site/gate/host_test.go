@@ -128,6 +128,10 @@ func (c *circle) atItsOwnName() {
 	if ada.last() != eggs+"/a?b=c" {
 		c.t.Errorf("she is at %s", ada.last())
 	}
+	ada.gets("after a form, a page leads there", "GET", hens+"/~eggs/", "location.replace", "Sec-Fetch-Site", "same-origin", "Sec-Fetch-Dest", "document")
+	if h := ada.gets("and back", "GET", ada.trail[2], eggs+"/=", "Sec-Fetch-Site", "same-origin"); h.Get("Refresh") == "" {
+		c.t.Errorf("after the log-in she stays at %s", ada.last())
+	}
 	ada.gets("the draft stays in the sandbox", "GET", hens+gate.DraftPath("eggs"), "eggs/ for [The person ada")
 	if !strings.HasPrefix(ada.last(), hens+"/~eggs/=draft.") {
 		c.t.Errorf("the draft is at %s", ada.last())

@@ -61,7 +61,7 @@ func (k *knock) leadsOn(rest string) bool {
 	me, in := k.session()
 	switch hosts := k.cfg.Hosts(k.site); {
 	case len(hosts) > 0 && k.r.TLS != nil && !k.draft():
-		k.redirect(k.below(secure(hosts[0], k.r) + "/" + k.passAtHost(in)))
+		k.leave(k.below(secure(hosts[0], k.r) + "/" + k.passAtHost(in)))
 	case k.raw == "" && !strings.HasSuffix(rest, "/"):
 		k.redirect(k.below(top + k.ownPass()))
 	case in:

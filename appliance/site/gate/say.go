@@ -102,6 +102,22 @@ func (k *knock) redirect(to string) {
 	k.w.WriteHeader(http.StatusSeeOther)
 }
 
+// AfterForm reports whether a request may be a step on the way from a form of the circle's pages, such as that to log in.
+// Browsers follow that to no other host name (form-action holds for redirects, too), so a page has to lead on.
+func AfterForm(r *http.Request) bool {
+	from := r.Header.Get("Sec-Fetch-Site")
+	return from == "same-origin" || from == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html")
+}
+
+// leave leads a page from the circle's host name to a site's.
+func (k *knock) leave(to string) {
+	if !AfterForm(k.r) {
+		k.redirect(to)
+		return
+	}
+	k.say(http.StatusOK, saying{Onward: true, Link: to, Framed: to, LinkText: k.words().Say("onward.link")})
+}
+
 // onward leads a whole page to one address and a frame to another, or nowhere if that is empty. No script can read which.
 func (k *knock) onward(to, framed string) {
 	h := k.w.Header()

@@ -50,10 +50,15 @@ func Visit(g *gate.Gate, q *page.Request) error {
 		return ask(q, asked)
 	}
 	to, err := asked.Answer(q.Who)
-	if err == nil {
-		q.Redirect(to)
+	if err != nil {
+		return err
 	}
-	return err
+	if !gate.AfterForm(q.R) {
+		q.Redirect(to)
+		return nil
+	}
+	q.W.Header().Set("Refresh", "0; url="+to)
+	return q.Show("message", page.Page{Title: s.Title, Body: page.Message{Title: s.Title, Link: to, LinkText: q.Say("gate.again")}})
 }
 
 func ask(q *page.Request, asked gate.Question) error {
