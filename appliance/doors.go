@@ -28,6 +28,7 @@ import (
 	"redhen/appliance/passkey"
 	"redhen/appliance/tongue"
 	"redhen/appliance/web"
+	"redhen/appliance/web/sites"
 	"redhen/appliance/words"
 	"redhen/board/panel"
 	"redhen/images/layout"
@@ -90,6 +91,7 @@ func (a *Appliance) openDoors() (err error) {
 	}
 	a.siteGate = a.newGate()
 	cfg.Gate = a.siteGate
+	cfg.Sites = sites.Config{Sites: new(a.Sites()), Hosts: a.Hosts(), Previews: a.shared.previews}
 	a.pages, err = web.New(cfg)
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)

@@ -43,7 +43,7 @@ func (q *request) deeds(r status.Report) (list []deed) {
 		return list
 	}
 	if q.IsKeeper() {
-		list = slices.Concat(list, q.atTheDoor(), q.orphans(), q.unconfirmed(r))
+		list = slices.Concat(list, q.atTheDoor(), q.orphans(), q.sitesLeft(), q.unconfirmed(r))
 	}
 	if q.cfg.Marriage != nil {
 		for _, c := range (&marry.Pages{Registry: q.cfg.Marriage}).Calls(q.Request) {

@@ -57,6 +57,7 @@ type helpBody struct {
 	Returns     bool   // a word comes back in this circle
 	Two         bool   // it has no third keeper
 	Wordless    bool   // whoever looks cannot help that person
+	Sites       string // what becomes of that person's without them
 }
 
 // helped finds the person that a keeper helps: somebody else.
@@ -80,7 +81,7 @@ func (q *request) showAbout(name string, f *page.Form) error {
 		return nil
 	}
 	now, returns := q.keepersNow()
-	body := helpBody{page.FullName(acc), acc.Name, q.called(acc), q.keeps(acc.ID), q.othersCanSay(acc.ID), returns, len(now.Keepers) == 2, !q.mayHelp(acc.ID)}
+	body := helpBody{page.FullName(acc), acc.Name, q.called(acc), q.keeps(acc.ID), q.othersCanSay(acc.ID), returns, len(now.Keepers) == 2, !q.mayHelp(acc.ID), q.sitesAfter(acc.ID)}
 	return q.Show(name, page.Page{Title: q.Say(name+".title", "name", body.Called), Tab: "circle", Form: f, Body: body})
 }
 

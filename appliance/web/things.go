@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/kind"
 	"redhen/appliance/space"
 	"redhen/appliance/web/albums"
+	"redhen/appliance/web/files"
 	"redhen/appliance/web/gallery"
 	"redhen/appliance/web/lately"
 	"redhen/provision/alphabet"
@@ -36,6 +37,7 @@ type things struct {
 	Eggs  *clutch
 	Offer bool // of the card for the fridge
 	Shown albums.Shown
+	Sites []files.SiteLink
 }
 
 type fileLine struct{ Name, URL, Kind, Where, When string }
@@ -44,6 +46,9 @@ func (q *request) things(patience time.Duration) things {
 	t := q.ownThings(patience)
 	if q.albums != nil {
 		t.Shown = q.albums.Shown(q.Request)
+	}
+	if q.sites != nil {
+		t.Sites = q.sites.Shown(q.Request)
 	}
 	return t
 }

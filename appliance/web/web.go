@@ -50,6 +50,7 @@ import (
 	"redhen/appliance/web/page"
 	webparting "redhen/appliance/web/parting"
 	"redhen/appliance/web/room"
+	"redhen/appliance/web/sites"
 	"redhen/appliance/web/tell"
 	"redhen/appliance/web/usher"
 	"redhen/appliance/web/visit"
@@ -264,6 +265,8 @@ type Config struct {
 	Photos *photos.Library
 	// Albums are what people show each other; nil: there are no pages for that.
 	Albums *album.Albums
+	// Sites is for websites; without Sites in it there are no pages for them.
+	Sites sites.Config
 	// Previews and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
 	Previews *preview.Maker
 	Uploads  *upload.Uploads
@@ -331,6 +334,7 @@ type Server struct {
 	files   *files.Pages
 	gallery *gallery.Pages
 	albums  *albums.Pages // may be nil
+	sites   *sites.Pages  // may be nil
 	going   *going.Pages
 	connect *connect.Pages
 	parting *webparting.Pages // nil without Partings
@@ -351,7 +355,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
-	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
+	s.files = files.New(files.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Sites: cfg.Sites.Sites, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
 	s.gallery = &gallery.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.files}
 	if cfg.Albums != nil {
 		s.gallery.Albums, s.gallery.Talk = cfg.Albums, album.NewTalk(*cfg.Albums, cfg.Ran)
@@ -376,7 +380,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 func allTemplates() []fs.FS {
-	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, agenda.Templates, connect.Templates, lost.Templates, keepers.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, usher.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
+	return []fs.FS{templates, files.Templates, gallery.Templates, albums.Templates, sites.Templates, agenda.Templates, connect.Templates, lost.Templates, keepers.Templates, going.Templates, webparting.Templates, marry.Templates, care.Templates, room.Templates, gift.Templates, links.Templates, visit.Templates, usher.Templates, bring.Templates, naming.Templates, tell.Templates, webwifi.Templates}
 }
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
@@ -479,6 +483,7 @@ func (s *Server) routes() {
 	s.mountKeepers()
 	s.mount((&gift.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
 	s.mountLinks()
+	s.mountSites()
 	if s.cfg.Gate != nil {
 		visit := func(q *request) error { return usher.Visit(s.cfg.Gate, q.Request) }
 		s.open("GET "+gate.VisitPath, visit)

@@ -100,6 +100,9 @@ func (p place) top() string {
 	if p.album != nil {
 		return p.album.Title
 	}
+	if p.site != nil {
+		return p.site.Title
+	}
 	return p.Say("files.title")
 }
 

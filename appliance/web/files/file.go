@@ -23,7 +23,8 @@ type place struct {
 	space string
 	path  string // clean
 	fs    *space.FS
-	album *album.Album // nil: they are the person's own
+	album *album.Album // nil: they are the person's own, or a site's
+	site  *SiteLink    // nil: the same, or an album's
 	inbox *Inbox       // nil: what is uploaded goes to path
 }
 
@@ -36,7 +37,9 @@ func (q *request) place() (p place, err error) {
 	if p.fs, err = q.cfg.Spaces.Space(q.R.Context(), q.Who.Account, p.space); err != nil {
 		return p, err
 	}
-	p.album, err = q.Album(q.Request, p.space)
+	if p.site = q.Pages.site(p.space); p.site == nil {
+		p.album, err = q.Album(q.Request, p.space)
+	}
 	return p, err
 }
 
@@ -63,6 +66,7 @@ type line struct {
 	Dir             bool
 	Fixed           bool   // it is not the person's to change
 	Show            string // the page that shows it to somebody; empty in an album
+	Site            string // the page that makes a site of it; empty but for one's own folders
 	Keep            string // takes it from an album into one's own files; else empty
 
 	// In a list: the folder that it is, and its page, if that is not the first.
@@ -115,8 +119,11 @@ func (p place) line(info space.Info, where bool) line {
 		Dir: info.Dir, When: p.When(info.ModTime), Fixed: !p.fs.MayChange(info.Author)}
 	if picked := "?space=" + url.QueryEscape(p.space) + "&pick=" + url.QueryEscape(info.Path); p.album != nil {
 		l.Keep = "/albums/keep" + picked
-	} else if p.cfg.Albums != nil {
+	} else if p.cfg.Albums != nil && p.own() {
 		l.Show = "/albums/show" + picked
+	}
+	if info.Dir && p.cfg.Sites != nil && p.own() {
+		l.Site = "/sites/new?folder=" + url.QueryEscape(info.Path)
 	}
 	if !info.Dir {
 		k, known := kind.OfName(info.Name)

@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/album"
 	"redhen/appliance/preview"
+	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
 	"redhen/appliance/trash"
@@ -51,6 +52,8 @@ type Config struct {
 
 	// Albums are those of the circle; with nil people have their own files alone.
 	Albums *album.Albums
+	// Sites are those of the circle, whose makers see them as folders, too; may be nil.
+	Sites *site.Sites
 	// Previews makes the small pictures of the whole box; with nil the pages have their own.
 	Previews *preview.Maker
 	// Uploads are those of the whole box; with nil the pages have their own.

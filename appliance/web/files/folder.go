@@ -119,6 +119,9 @@ type filesBody struct {
 
 	Shows  bool        // there are albums
 	Albums []AlbumLink // that the search found
+	Sites  []SiteLink  // the same
+	Site   *SiteLink   // whose files these are; else nil
+	ToSite string      // the page that makes a site: of this folder, or at the top a new one
 	Shared *shared     // nil for one's own files
 	Fixed  bool        // the person may only look
 }
@@ -141,7 +144,7 @@ func (p place) showFolder(f *page.Form) error {
 func (p place) folder() (filesBody, error) {
 	body := filesBody{Space: p.space, URL: p.urlOf("/files", p.path), Removed: p.urlOf("/removed", ""), Crumbs: p.crumbs(),
 		Zip: p.urlOf("/zip", p.path), Begin: p.urlOf("/upload", p.path), In: p.path, Where: p.where(),
-		Shared: p.shared(), Fixed: p.fs.ReadOnly(), Shows: p.cfg.Albums != nil}
+		Shared: p.shared(), Fixed: p.fs.ReadOnly(), Shows: p.cfg.Albums != nil && p.site == nil, Site: p.site, ToSite: p.toSite()}
 	_, name := space.Split(p.path)
 	if body.Name = alphabet.Shown(name); name == "" {
 		body.Name = p.top()
@@ -151,8 +154,11 @@ func (p place) folder() (filesBody, error) {
 	body.Pick = asked.Has("pick") && body.Query == ""
 	by := p.order()
 	list, more, err := p.list(body.Query, by)
-	if err == nil && p.album == nil {
+	if err == nil && p.own() {
 		body.Albums, err = p.AlbumsCalled(p.Request, body.Query)
+	}
+	if err == nil && p.own() {
+		body.Sites, err = p.sitesCalled(p.Request, body.Query)
 	}
 	if err != nil {
 		return body, err

@@ -48,7 +48,7 @@ func (q *request) removedPage() error {
 		return err
 	}
 	body.Top, body.ForGood = p.top(), body.OldBoxes == "" && p.cares()
-	if p.album == nil {
+	if p.own() {
 		if body.Went, err = q.cfg.Status.RoomMade(q.Who.Account, q.Words, wentLines); err != nil {
 			return err
 		}
