@@ -73,6 +73,7 @@ func Files(id, title string, w *words.Words) (fs.FS, error) {
 	if files["index.html"] != nil {
 		files["style.css"] = &fstest.MapFile{Data: []byte(style), ModTime: now}
 	}
+	addShared(files)
 	return files, nil
 }
 

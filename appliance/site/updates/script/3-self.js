@@ -15,7 +15,7 @@ function askName() {
   const form = element("form", {},
     element("label", { htmlFor: "name" }, words["name.ask"]), element("p", {}, words["name.why"]), field,
     element("button", { className: "save" }, words["name.save"]),
-    setup.ask ? element("a", { href: setup.ask, onclick: () => { if (!lasting) window.name = ""; } }, words.circle) : "");
+    setup.ask ? element("a", { href: setup.ask }, words.circle) : "");
   const dialog = element("dialog", { lang: setup.lang }, form);
   dialog.setAttribute("aria-labelledby", "ask");
   form.firstChild.id = "ask";

@@ -46,8 +46,8 @@ function deliver(updates) {
   }
 }
 
-// sender is not of webxdc: it is the selfAddr of whoever sent it, and no payload can pretend another.
-const shown = (u, serial, max_serial) => ({ ...structuredClone(u.update), serial, max_serial, sender: u.by });
+// The last two are not of webxdc: the selfAddr of whoever sent it, and whether that was a stranger. No payload can pretend them.
+const shown = (u, serial, max_serial) => ({ ...structuredClone(u.update), serial, max_serial, sender: u.by, senderIsGuest: u.by[0] === "s" });
 
 const getAllUpdates = () => listening().then(() => [...all.values()].map((u, i) => shown(u, i + 1, all.size)));
 

@@ -5,5 +5,6 @@ window.webxdc = {
   get selfName() { nameWasRead = true; return selfName(); },
   sendUpdateInterval: setup.interval,
   sendUpdateMaxSize: setup.maxSize,
-  sendUpdate, setUpdateListener, getAllUpdates, sendToChat, importFiles, askName,
+  sendUpdate, setUpdateListener, getAllUpdates, sendToChat, importFiles,
+  askName, selfIsGuest: Boolean(me.secret), // not of webxdc
 };
