@@ -4,6 +4,7 @@ import (
 	"redhen/appliance/site"
 	"redhen/appliance/site/gate"
 	"redhen/appliance/site/press"
+	"redhen/appliance/site/updates"
 )
 
 // newGate returns what stands before the sites.
@@ -16,7 +17,8 @@ func (a *Appliance) newGate() *gate.Gate {
 
 // siteServer answers those whom the gate has let in.
 func (a *Appliance) siteServer() site.Server {
-	return press.New(a.Sites())
+	houses := func() int { return len(a.circle.Roster().Houses()) }
+	return updates.New(updates.Config{Sites: a.Sites(), Houses: houses, Previews: a.shared.previews, Now: a.now}, press.New(a.Sites()))
 }
 
 // Gate returns what stands before the sites; nil at a box without pages.
