@@ -78,8 +78,9 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 func (u appUsers) begun(who ident.AccountID) (sum uint64) {
 	_ = u.a.node.Directory(func(v directory.View) error { // without records no list is given
 		for _, s := range v.SpacesOf(who) {
-			p, _ := v.Placement(s.ID)
-			sum += p.Anew
+			if p, _ := v.Placement(s.ID); s.Site == nil { // apps see no sites
+				sum += p.Anew
+			}
 		}
 		return nil
 	})

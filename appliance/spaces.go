@@ -52,12 +52,15 @@ func (a *Appliance) trash() trash.Trash {
 		if sp.Name == directory.AlbumName(sp.ID) {
 			return weighed{album.Files(whole), whole}
 		}
+		if sp.Site != nil {
+			return weighed{site.Files(whole), whole}
+		}
 		return whole
 	}
 	return trash.Trash{Circle: a.node, Open: open, Now: a.now}
 }
 
-// weighed is the files of an album, for the trash.
+// weighed is the files of an album or a site, for the trash.
 type weighed struct {
 	space.Store
 	whole store

@@ -246,6 +246,7 @@ type Space struct {
 	Title  string `json:"title,omitempty"`
 	Owner  string `json:"owner"` // login name
 	Copies int    `json:"copies"`
+	Site   bool   `json:"site,omitempty"`
 }
 
 // Entry is a file or directory of a space.

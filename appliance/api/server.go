@@ -233,7 +233,7 @@ func (s *server) spaces(*http.Request) (any, error) {
 	owners, err := s.logins()
 	list := []Space{}
 	for _, sp := range all {
-		list = append(list, Space{sp.Name, sp.Title, owners[sp.Owner], sp.WantedCopies()})
+		list = append(list, Space{sp.Name, sp.Title, owners[sp.Owner], sp.WantedCopies(), sp.Site != nil})
 	}
 	return list, err
 }

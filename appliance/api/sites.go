@@ -61,6 +61,7 @@ func (s *server) siteRoutes(mux *http.ServeMux, handle func(string, func(*http.R
 		out, err := s.publish(r)
 		s.answer(w, out, err)
 	})
+	mux.HandleFunc("GET "+pagesOf("{site}")+"{path...}", s.sitePages())
 	handle("POST /v1/sites/{site}/undo", s.undoSite)
 	handle("PUT /v1/sites/{site}/audience", s.showSite)
 }

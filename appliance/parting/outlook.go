@@ -42,6 +42,7 @@ type Holder struct {
 	status.Person
 	Files  bool // their own
 	Albums int  // of which they are the owner; what those are called is not for every keeper to know
+	Sites  int
 	// Coming says that all of it is being copied to the other side.
 	Coming bool
 
@@ -50,7 +51,12 @@ type Holder struct {
 
 // In names what it is about.
 func (h Holder) In(w *words.Words) string {
-	switch {
+	switch sites := w.Say("part.sites", "name", h.Name, "n", h.Sites); {
+	case h.Sites > 0 && h.Albums == 0 && !h.Files:
+		return sites
+	case h.Sites > 0:
+		h.Sites = 0
+		return w.Say("part.with-sites", "things", h.In(w), "sites", sites)
 	case h.Albums == 0:
 		return w.Say("part.files", "name", h.Name)
 	case h.Files:
@@ -245,9 +251,12 @@ func onlyAt(v directory.View, report status.Report, side, other Places) (list []
 			i, list = len(list), append(list, Holder{Person: status.Person{ID: s.Owner, Name: cmp.Or(names[s.Owner], owner.Name)}, Coming: true})
 		}
 		h := &list[i]
-		if v.IsOwn(s) {
+		switch {
+		case v.IsOwn(s):
 			h.Files = true
-		} else {
+		case s.Site != nil:
+			h.Sites++
+		default:
 			h.Albums++
 		}
 		if len(there) == 0 {

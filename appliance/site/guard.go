@@ -3,7 +3,6 @@ package site
 import (
 	"context"
 	"io"
-	"slices"
 
 	"redhen/appliance/space"
 	"redhen/provision/ident"
@@ -11,12 +10,9 @@ import (
 	"redhen/raftnode/manifest"
 )
 
-// page is how many names are read at once.
-const page = 1000
-
 // guard is the space of a site, for one maker.
 type guard struct {
-	space.Store
+	files
 	shard ident.ShardID
 	// may asks the records whether the person is a maker still.
 	may   func() error
@@ -67,54 +63,4 @@ func (g guard) Write(ctx context.Context, author ident.AccountID, op catalog.Op,
 		return catalog.Outcome{}, 0, err
 	}
 	return g.Store.Write(ctx, author, op, insist)
-}
-
-// List leaves out what publishing keeps.
-func (g guard) List(ctx context.Context, dir, from string, limit int) (shown []catalog.Entry, err error) {
-	if dir != "" || working(ctx) {
-		return g.Store.List(ctx, dir, from, limit)
-	}
-	for {
-		want := limit - len(shown)
-		list, err := g.Store.List(ctx, dir, from, want)
-		for _, e := range list {
-			if from = e.Name; !isWork("/" + e.Name) {
-				shown = append(shown, e)
-			}
-		}
-		if err != nil || len(list) < want || len(shown) >= limit {
-			return shown, err
-		}
-	}
-}
-
-// Search leaves out what publishing keeps.
-func (g guard) Search(ctx context.Context, text string, limit int) ([]catalog.Found, bool, error) {
-	found, more, err := g.Store.Search(ctx, text, limit)
-	return slices.DeleteFunc(found, func(f catalog.Found) bool { return isWork(f.Path) && !working(ctx) }), more, err
-}
-
-// Removed leaves out what publishing has put away.
-func (g guard) Removed(ctx context.Context, from string, limit int) ([]catalog.Removed, error) {
-	return g.removed(ctx, from, limit, func(r catalog.Removed) bool { return working(ctx) || !PutAway(r) })
-}
-
-// PutAway reports whether something was removed by publishing, and not by a person.
-func PutAway(r catalog.Removed) bool {
-	_, replaced := r.Entry.Props[ReplacedProp]
-	return replaced || isWork(r.Path)
-}
-
-func (g guard) removed(ctx context.Context, from string, limit int, wanted func(catalog.Removed) bool) (rows []catalog.Removed, err error) {
-	for {
-		list, err := g.Store.Removed(ctx, from, page)
-		for _, r := range list {
-			if from = r.Cursor; len(rows) < limit && wanted(r) {
-				rows = append(rows, r)
-			}
-		}
-		if err != nil || len(list) < page || len(rows) >= limit {
-			return rows, err
-		}
-	}
 }

@@ -28,7 +28,7 @@ func (s Sites) Guarded(sp directory.Space, maker ident.AccountID) *space.FS {
 		_, err := s.InUse(maker, sp.Name, directory.Care)
 		return err
 	}
-	cfg.Store = guard{Store: cfg.Store, shard: sp.ID, may: may, apart: s.Circle.Apart}
+	cfg.Store = guard{files: files{cfg.Store}, shard: sp.ID, may: may, apart: s.Circle.Apart}
 	room := cfg.Fits
 	cfg.Fits = func(ctx context.Context, size int64) error {
 		if err := Fits(0, size); room == nil || err != nil && !working(ctx) {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/api"
+	"redhen/appliance/site/draft"
 	"redhen/appliance/space"
 	"redhen/appliance/web/parcel"
 	"redhen/provision/alphabet"
@@ -21,7 +22,7 @@ import (
 
 func (a *app) exportCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "export SPACE DIR", Short: "Write a space as a plain folder", Args: cobra.ExactArgs(2),
+		Use: "export SPACE DIR", Short: "Write a space or a site as a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := newExport(a.box(), args[0], args[1])
 			if err != nil {
@@ -31,7 +32,14 @@ func (a *app) exportCommand() *cobra.Command {
 			if err := e.all(cmd.Context()); err != nil {
 				return err
 			}
+			opens := e.pages(cmd.Context())
+			if err := cmd.Context().Err(); err != nil {
+				return err
+			}
 			said := e.report(args[1])
+			if opens && len(e.missing) == 0 {
+				said += fmt.Sprintf("\nThe site opens without redhen: %s. Published again, the folder brings everything back.", filepath.Join(args[1], draft.Start))
+			}
 			if len(e.missing) > 0 {
 				return &api.Error{Code: "export", Sentence: said}
 			}

@@ -65,7 +65,9 @@ func (i *importer) choose(ctx context.Context) error {
 	}
 	var names []string
 	for _, sp := range all {
-		names = append(names, sp.Name)
+		if !sp.Site {
+			names = append(names, sp.Name)
+		}
 	}
 	if i.space = strings.ToLower(i.space); i.space == "" && len(names) == 1 {
 		i.space = names[0]

@@ -35,7 +35,7 @@ func hidden(p string) (part string, told bool) {
 	for name := range strings.SplitSeq(p, "/") {
 		if end += len(name) + 1; kind.Leftover(name) {
 			return p[:end-1], false
-		} else if strings.HasPrefix(name, ".") || name == "node_modules" {
+		} else if strings.HasPrefix(name, ".") && name != ".well-known" || name == "node_modules" {
 			return p[:end-1], true
 		}
 	}
@@ -63,7 +63,10 @@ func (b *bundle) sort(all []file) error {
 	}
 	b.export = true
 	b.pages.files, b.next.files = below(all, site.Public[1:]), below(all, site.Next[1:])
-	b.records.files = slices.DeleteFunc(all, func(f file) bool { return !space.Within("/"+f.name, site.Data) })
+	b.records.files = slices.DeleteFunc(all, func(f file) bool {
+		top, _, _ := strings.Cut(f.name, "/")
+		return slices.Contains([]string{site.Public[1:], site.Next[1:], Pages, Start}, top)
+	})
 	return b.check()
 }
 
@@ -123,7 +126,7 @@ func withFront(all []file) []file {
 		return all
 	}
 	front := pages[0]
-	if front.name = "index.html"; strings.EqualFold(path.Ext(pages[0].name), ".md") {
+	if front.name = "index.html"; strings.HasPrefix(strings.ToLower(path.Ext(pages[0].name)), ".m") {
 		front.name = "index.md"
 	}
 	return append(all, front)

@@ -108,17 +108,17 @@ func (d Draft) Begin(ctx context.Context) error {
 		if err := d.note(ctx, laid, public, true); err != nil {
 			return err
 		}
-		a, err := d.fs.Move(ctx, laid.path, site.Next, space.MoveOptions{})
-		if err == nil && a.Beside { // another maker began in the same moment: that draft is everybody's
-			_, err = d.fs.Move(ctx, a.Info.Path, laid.path, space.MoveOptions{})
-		}
-		return ignore(err, space.ErrExists)
+		_, err := d.fs.Move(ctx, laid.path, site.Next, space.MoveOptions{})
+		return ignore(err, space.ErrExists) // another maker began in the same moment: that draft is everybody's
 	})
 }
 
-// Discard removes the draft, if there is one. It is among the removed for 30 days.
+// Discard removes the draft, if there is one. It is among the removed for 30 days, and comes back as one of State.Aside.
 func (d Draft) Discard(ctx context.Context) error {
-	_, err := d.fs.Remove(ctx, site.Next, space.WriteOptions{})
+	err := d.remove(ctx, site.Next, site.Next+" (discarded)")
+	if errors.Is(err, space.ErrPrecondition) {
+		return refuse(err, "site-changed")
+	}
 	return ignore(err, space.ErrNotFound)
 }
 

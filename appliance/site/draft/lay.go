@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"redhen/appliance/site"
 	"redhen/appliance/space"
+	"redhen/raftnode/catalog"
 	"redhen/raftnode/manifest"
 )
 
@@ -51,7 +53,7 @@ func (d Draft) from(ctx context.Context, src Source, use func(*bundle, *Result) 
 	if err != nil {
 		return r, err
 	}
-	r.LeftOut, r.Records = b.leftOut, len(b.records.files)
+	r.LeftOut, r.Records = b.leftOut, len(below(b.records.files, site.Data[1:]))
 	if err = d.fill(ctx, "/", b.records); err == nil {
 		err = use(b, &r)
 	}
@@ -107,11 +109,11 @@ func workPath() string { return site.Work + strings.ToLower(rand.Text()) }
 // laid lays a folder where nobody sees it, and has it used when it is whole. What use leaves there is removed.
 func (d Draft) laid(ctx context.Context, p plan, use func(tree) error) error {
 	at := workPath()
-	defer d.clear(ctx, at)
 	made, err := d.fs.Mkdir(ctx, at, space.WriteOptions{})
 	if err != nil {
 		return err
 	}
+	defer d.clear(ctx, made.Info.Node, site.Public, site.Next)
 	var all errgroup.Group
 	all.Go(func() error { return d.fill(ctx, at, p) })
 	all.Go(func() error { d.sweep(ctx); return nil })
@@ -142,11 +144,23 @@ func (d Draft) fill(ctx context.Context, top string, p plan) error {
 	return each(ctx, p.files, func(ctx context.Context, f file) error { return f.put(ctx, path.Join(top, f.name)) })
 }
 
-// clear removes a folder of ours, also when the maker has gone or the house is cut off.
-func (d Draft) clear(ctx context.Context, p string) {
+// clear removes something of ours unless it has got to one of some places, also when the maker has gone or the house is cut off.
+func (d Draft) clear(ctx context.Context, node catalog.NodeID, unless ...string) {
 	ctx, end := context.WithTimeout(site.Working(context.WithoutCancel(ctx)), clearFor)
 	defer end()
-	_, _ = d.fs.Remove(ctx, p, space.WriteOptions{}) // else sweep does it
+	if at, err := d.fs.Locate(ctx, node[:]); err == nil && !slices.Contains(unless, at.Path) {
+		_ = d.remove(ctx, at.Path, workPath()) // else sweep does it
+	}
+}
+
+// remove gives a folder another name first. A removal follows its folder, even to site.Public if that is
+// published in the same moment; of two moves only the first is done.
+func (d Draft) remove(ctx context.Context, p, as string) error {
+	a, err := d.fs.Move(ctx, p, as, space.MoveOptions{Overwrite: true})
+	if err == nil {
+		_, err = d.fs.Remove(ctx, a.Info.Path, space.WriteOptions{})
+	}
+	return err
 }
 
 // sweep removes what steps have left that broke off, and the bases of drafts that are gone.
@@ -158,7 +172,7 @@ func (d Draft) sweep(ctx context.Context) {
 	}
 	_ = each(ctx, top, func(ctx context.Context, info space.Info) error {
 		if strings.HasPrefix(info.Path, site.Work) && !inUse[info.Path] && time.Since(info.Created) > staleAfter {
-			d.clear(ctx, info.Path)
+			d.clear(ctx, info.Node, site.Public, site.Next)
 		}
 		return nil
 	})
@@ -170,8 +184,9 @@ func putKept(ctx context.Context, fs *space.FS, to string, c manifest.Content, m
 	if space.CanKeep(modified) {
 		opt.ModTime = modified
 	}
-	if space.Within(to, site.Data) { // of an export: what the site has by now is newer
-		opt.IfNoneMatch, opt.Record = []string{"*"}, c.Size <= manifest.InlineMax && !space.Within(to, site.Data+"/files")
+	if !strings.HasPrefix(to, site.Work) { // of an export: what the site has by now is newer
+		opt.IfNoneMatch = []string{"*"}
+		opt.Record = c.Size <= manifest.InlineMax && space.Within(to, site.Data) && !space.Within(to, site.Data+"/files")
 	}
 	_, err := fs.PutKept(ctx, to, c, opt)
 	return ignore(err, space.ErrPrecondition)

@@ -34,7 +34,7 @@ func (d Draft) Publish(ctx context.Context) (r Result, err error) {
 	}
 	err = d.show(ctx, step{folder: next, base: b}, &r)
 	if r.Same && err == nil {
-		err = d.Discard(ctx)
+		d.clear(ctx, next.top.Node, site.Public)
 	}
 	return r, err
 }
@@ -177,7 +177,7 @@ func (d Draft) carryLate(ctx context.Context, b base, seen tree, r *Result) erro
 	if err != nil {
 		return err
 	}
-	defer d.clear(ctx, old.path)
+	defer d.clear(ctx, old.top.Node, site.Public)
 	public, err := d.read(ctx, site.Public)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ type Source struct {
 
 // bundle is a source, sorted out.
 type bundle struct {
-	// pages is for visitors. Only an export has the others; the names of records begin with "data/".
+	// pages is for visitors. Only an export has the others: records are all else, by their names from the top of the space.
 	pages, next, records plan
 	export               bool
 	leftOut              []string
@@ -60,7 +60,7 @@ func putOpened(ctx context.Context, to *space.FS, p string, open func() (io.Read
 // isPage reports whether a name is that of a page.
 func isPage(name string) bool {
 	switch strings.ToLower(path.Ext(name)) {
-	case ".html", ".htm", ".md":
+	case ".html", ".htm", ".md", ".markdown":
 		return true
 	}
 	return false

@@ -88,6 +88,8 @@ func TestAlbums(t *testing.T) {
 		t.Run(program, func(t *testing.T) { c.syncAnAlbum(t, program) })
 	}
 	t.Run("webdav", c.albumByWebDAV)
+	t.Run("a site", c.site)
+	t.Run("a site that is read", c.siteWhileItIsRead)
 	t.Run("alone", c.albumAtAHouseAlone)
 	t.Run("a hundred", c.aHundredAlbums)
 }
