@@ -184,19 +184,22 @@ func run[T ast.Node](t tree, n ast.Node) (all []T, next ast.Node) {
 	return all, n
 }
 
-// buttons sets links that stand alone. On paper they say where they lead.
+// buttons sets links that stand alone. On paper those that leave the site say where they lead.
 func (s *setter) buttons(n ast.Node) ast.Node {
 	all, next := run[*ast.Link](s.tree, n)
 	if all == nil {
 		return n
 	}
-	s.w.WriteString(`<p class="buttons">`)
+	var paper []string
+	for _, link := range all {
+		if scheme, to, ok := strings.Cut(string(link.Destination), ":"); ok && !strings.ContainsAny(scheme, "/#?") {
+			to, _, _ = strings.Cut(strings.TrimPrefix(to, "//"), "?")
+			paper = append(paper, s.plain(link)+": "+to)
+		}
+	}
+	fmt.Fprintf(s.w, `<p class="buttons" data-paper="%s">`, html.EscapeString(strings.Join(paper, "\n")))
 	for _, link := range all {
 		link.SetAttributeString("class", []byte("button"))
-		if scheme, to, ok := strings.Cut(string(link.Destination), ":"); ok && !strings.Contains(scheme, "/") && !strings.HasPrefix(string(link.Destination), s.top) {
-			to, _, _ = strings.Cut(strings.TrimPrefix(to, "//"), "?")
-			link.SetAttributeString("data-to", []byte(to))
-		}
 		s.render(link)
 		s.w.WriteByte('\n')
 	}

@@ -37,6 +37,7 @@ type sheet struct {
 	Date                         item
 	Before, Headline, Head, Rest template.HTML
 	Long                         bool // the headline is
+	Below                        bool // it is not the first page
 	ListTitle                    string
 	List                         []item
 	Further                      item
@@ -100,7 +101,7 @@ func (e *edition) sheet(ctx context.Context, n entry, address string) (s *sheet,
 		return nil, err
 	}
 	s.Title, s.Description, s.Address = cmp.Or(own.title, s.Site), own.description, e.visit.Origin+e.visit.Base+escaped(address)
-	if address != "" {
+	if s.Below = address != ""; s.Below {
 		name := strings.TrimSuffix(address[len(listed{address: address}.within()):], "/")
 		if s.Title = cmp.Or(own.title, titleOfName(name)); own.date.IsZero() {
 			own.date = matter(nil).date(name)
@@ -168,7 +169,7 @@ func (e *edition) menu(s *sheet, o *outline, address string) {
 	if len(others) == 0 && address == "" {
 		return
 	}
-	s.Menu = []item{{Href: e.visit.Base, Title: cmp.Or(o.home.menu, s.Site), Current: address == ""}}
+	s.Menu = []item{{Href: e.visit.Base, Title: cmp.Or(o.home.menu, s.Words.Say("press.first")), Current: address == ""}}
 	for _, l := range others {
 		current := address == l.address || strings.HasPrefix(address, strings.TrimSuffix(l.address, "/")+"/")
 		s.Menu = append(s.Menu, item{Href: e.visit.Base + escaped(l.address), Title: cmp.Or(l.menu, l.title), Current: current})

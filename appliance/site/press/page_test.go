@@ -19,7 +19,7 @@ import (
 func TestPlainMarkdownIsLaidOut(t *testing.T) {
 	m := newMarkdown()
 	for _, c := range []struct{ lang, text, want string }{
-		{"en", "# Hens\nA lead\n\n[Go](a.md)\n\n[Call](tel:1)\n\nText", `Hens<p class="lead">A lead</p><p class="buttons"><a href="/~s/in/a.md" class="button">Go</a><a href="tel:1" class="button" data-to="1">Call</a></p><p>Text</p>`},
+		{"en", "# Hens\nA lead\n\n[Go](a.md)\n\n[Call](tel:1)\n\nText", `Hens<p class="lead">A lead</p><p class="buttons" data-paper="Call: 1"><a href="/~s/in/a.md" class="button">Go</a><a href="tel:1" class="button">Call</a></p><p>Text</p>`},
 		{"en", "one\ntwo<br>three", "<p>one<br>two<br>three</p>"},
 		{"en", `"It's" -- so...`, "<p>“It&rsquo;s” &ndash; so&hellip;</p>"},
 		{"de-AT", `"So"`, "<p>„So“</p>"},
@@ -48,10 +48,10 @@ func TestTheHeadTheMenuAndTheLists(t *testing.T) {
 		"news/2025-12-24-c/index.md": "# December", "news/2024-01-01.md": "# Long ago",
 	})
 	w.get("").has(`<html lang="de" class="blue">`, `name="viewport"`, "<title>Chor &lt;3</title>", `name="description" content="Wir „singen“."`, `og:url" content="http://box.test/~eggs/"`,
-		`og:image" content="http://box.test/~eggs/b.jpg"`, `href="/~eggs/_style.css?v=`, `type="application/atom+xml"`, `aria-current="true">Chor &lt;3<`, `"/~eggs/1-songs">Lieder<`, ">Zebra<", `"/~eggs/news/">News<`, ">Old<",
+		`og:image" content="http://box.test/~eggs/b.jpg"`, `href="/~eggs/_style.css?v=`, `type="application/atom+xml"`, `aria-current="true">Start<`, `"/~eggs/1-songs">Lieder<`, ">Zebra<", `"/~eggs/news/">News<`, ">Old<",
 		"2. April 2026", "April: at last", "In short", "March", "December", `href="/~eggs/news/">Ältere`).lacks("Unlisted", "Long ago")
 	w.get("news/").has("<title>News · Chor &lt;3</title>", "April", "March", "24. Dezember 2025", "Long ago")
-	w.get("news/b").has(`aria-current="true">News<`, `<time datetime="2026-04-02">`, "<h1>April: at last</h1>")
+	w.get("news/b").has(`aria-current="true">News<`, "Chor &lt;3</p>", "<h1>April: at last</h1>", `<time datetime="2026-04-02">`)
 	w.get("private").is(200)
 	w.put(site.Public, files{"STYLE.CSS": "", "x.md": "# X", "y.md": "# Y", "z.md": "# Z"})
 	w.get("").has(`href="/~eggs/STYLE.CSS"`, "<details>", ">Z<").lacks("_style.css")
@@ -158,7 +158,7 @@ func FuzzMarkdown(f *testing.F) {
 	}
 	f.Add("---\ntitle: \"a\ndate: 1.1.1\nlang: x\n---\n# <i>\n[a](tel:\"><x> \"t\")\n\n![\"<x>](\"x.mp4)\n<javascript:x>\n- [ ] a\n\n|a|\n|:-|\n```\"><x>\n")
 	m := newMarkdown()
-	allowed := regexp.MustCompile(`^(p|a|br|hr|h[1-6]|em|strong|del|code|pre|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|figure|figcaption|img|video|audio|input)( (class|id|href|src|alt|title|loading|start|align|hidden|checked|disabled|type|controls|preload|aria-label|data-to))*$`)
+	allowed := regexp.MustCompile(`^(p|a|br|hr|h[1-6]|em|strong|del|code|pre|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|figure|figcaption|img|video|audio|input)( (class|id|href|src|alt|title|loading|start|align|hidden|checked|disabled|type|controls|preload|aria-label|data-paper))*$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		m.summary(text, "a.md")
 		a := m.article(text, "", links{top: "/", from: "/a.md"})
