@@ -59,6 +59,8 @@ var mutants = []mutant{
 		does: `if e.Version.Seq <= t.base.Seq { break }`},
 	{name: "overwrite the rival", story: two, quick: true,
 		does: `if there { t.putContent(e.Node, *t.op.Content); e.Size, e.Version = t.op.Content.Size, t.w.ID; t.rewrite(e); return t.at(Done, e) }`},
+	{name: "the earlier change wins", story: circles, quick: true,
+		does: `if e.Version != t.base { t.w.Promised, t.w.Accepted = true, 1 }`},
 	{name: "one replica switches one entry too late", story: circles, quick: true,
 		does: `if w.Level > (catalog.View{Reader: tx}).Level() && firstTime(w.ID) { w = w.For(1) }`},
 	{name: "forget what was promised", story: two,

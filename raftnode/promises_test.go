@@ -50,6 +50,7 @@ func (w *world) check() {
 	w.laptopsGoOn()
 	w.rightsHold()
 	w.allInSight()
+	w.recordsHold()
 	w.restoreAll()
 	if w.eventually("every catalog the same", func() (bool, error) { return w.c.Same(w.space) }) {
 		for _, b := range w.standing() {

@@ -81,6 +81,7 @@ type world struct {
 	people  sync.WaitGroup
 	laptops []*laptop
 	sharing sharing
+	records []twice // one goroutine writes it, and the checker reads it when that has ended
 	stop    chan struct{}
 
 	mu    sync.Mutex // guards what follows
@@ -112,6 +113,7 @@ func runRandom(t *testing.T, seed uint64) syncs {
 	defer w.end()
 	w.setUp()
 	w.comeIn(seed, 6, 2, 2*time.Minute)
+	w.people.Go(func() { w.visit(rand.New(rand.NewPCG(seed, 400))) })
 	w.faults()
 	w.healAll()
 	time.Sleep(5 * time.Second)

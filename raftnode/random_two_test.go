@@ -41,6 +41,7 @@ func runTwo(t *testing.T, seed uint64) syncs {
 	w.bothVote()
 	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 	w.comeIn(seed, 4, 20, 3*time.Minute)
+	w.people.Go(func() { w.visit(rand.New(rand.NewPCG(seed, 400))) })
 	for range 3 + w.rng.IntN(3) {
 		for range w.rng.IntN(4) {
 			w.oneOf2(faultsTogether, w.anyOne(), w.anyOne())

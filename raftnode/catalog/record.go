@@ -4,7 +4,7 @@ import "cmp"
 
 // putRecord changes a record that is there. Of two changes that did not see each other the
 // one that was accepted later counts, and the other is an older version.
-func (t *txn) putRecord(e Entry) Outcome {
+func (t *txn) putRecord(e Entry) Outcome { // mutant: the earlier change wins
 	crosses := e.Version != t.base
 	if crosses && cmp.Or(cmp.Compare(t.accepted(), e.Record), t.w.ID.Compare(e.Version)) < 0 {
 		lost := t.born(e.Node, e.Dir, e.Name)
