@@ -34,10 +34,10 @@ func served(dir, name string) bool {
 	return !kind.Leftover(name)
 }
 
-// built reports whether Next, Nuxt, Astro, SvelteKit, Sphinx or Vite give a name to what their pages need.
+// built reports whether Next, Nuxt, Astro, SvelteKit, Sphinx, Vite or apps for webxdc give a name to what their pages need.
 func built(name string) bool {
 	switch name {
-	case "_next", "_nuxt", "_astro", "_app", "_static", "_images":
+	case "_next", "_nuxt", "_astro", "_app", "_static", "_images", "__external":
 		return true
 	}
 	return strings.HasSuffix(name, ".js") && (strings.HasPrefix(name, "_commonjs") || strings.HasPrefix(name, "_plugin-"))

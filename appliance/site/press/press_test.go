@@ -38,7 +38,7 @@ func TestEveryPageHasOneAddress(t *testing.T) {
 
 func TestWhatIsNeverServed(t *testing.T) {
 	hidden := []string{".env", ".git/config", "_drafts/a.md", "a/_b.md", "a/.well-known/x", ".well-known/acme-challenge/x", ".well-known/.x", "_next/.env", "_updates"}
-	shown := []string{".well-known/security.txt", "_astro/a.css", "_next/static/pages/_app-1.js", "assets/_commonjsHelpers-1.js"}
+	shown := []string{".well-known/security.txt", "__external/a.js", "_astro/a.css", "_next/static/pages/_app-1.js", "assets/_commonjsHelpers-1.js"}
 	all := files{"index.md": "# Home"}
 	for _, name := range hidden {
 		all[name] = "# secret"
