@@ -29,6 +29,7 @@ type siteBody struct {
 	World    string // what it means to be so
 	Nameless *nameless
 
+	App       bool
 	Differs   bool
 	Look      string
 	Published string
@@ -84,6 +85,7 @@ func (q *inside) sitePage() error {
 // tellState adds what follows from the files.
 func (q *inside) tellState(ctx context.Context, state draft.State, b *siteBody) {
 	b.Differs, b.Undone, b.Look, b.Edit = state.Differs, state.Undone, gate.DraftPath(q.site.Name), q.editFront(ctx)
+	b.App = q.isApp(ctx)
 	if state.CanUndo && !state.WasEmpty {
 		b.Undo = state.Mark
 	}

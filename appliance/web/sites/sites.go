@@ -97,6 +97,9 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /site/{site}/link":  p.within((*inside).anotherLink),
 		"GET /site/{site}/more":   p.within((*inside).morePage),
 		"POST /site/{site}/more":  p.within((*inside).change),
+
+		"GET /site/{site}/entries":  p.within((*inside).entriesPage),
+		"POST /site/{site}/entries": p.within((*inside).removeEntries),
 	}
 }
 

@@ -1,0 +1,69 @@
+package sites
+
+import (
+	"cmp"
+	"context"
+
+	"redhen/appliance/site"
+	"redhen/appliance/site/updates"
+	"redhen/appliance/space"
+	"redhen/appliance/web/page"
+)
+
+// maxWriters is how many are listed. A flood of guests goes in one step.
+const maxWriters = 100
+
+// entriesBody is who has entered something at a site that is an app.
+type entriesBody struct {
+	about
+	Writers      []writer
+	More, Guests bool
+}
+
+type writer struct {
+	Address    updates.Address
+	Name, Says string
+}
+
+// isApp reports whether visitors enter something at the site.
+func (q *inside) isApp(ctx context.Context) bool {
+	is, _ := updates.IsApp(ctx, q.fs, site.Public) // its page says why files cannot be read
+	return is
+}
+
+func (q *inside) entriesPage() error {
+	writers, more, err := updates.Writers(q.R.Context(), q.fs, maxWriters)
+	if err != nil {
+		return err
+	}
+	b := entriesBody{about: q.about(), More: more, Guests: more}
+	for _, w := range writers {
+		name := cmp.Or(w.Name, q.Say("shared.guest"))
+		if w.Address.Stranger() && w.Name != "" {
+			name = q.Say("entries.guest", "name", name)
+		}
+		b.Guests = b.Guests || w.Address.Stranger()
+		b.Writers = append(b.Writers, writer{w.Address, name, q.Say("entries.count", "n", w.Updates, "when", q.When(w.Last))})
+	}
+	return q.show("site-entries", q.Say("entries"), nil, b)
+}
+
+// removeEntries takes away those of one guest, of all guests, or of everybody.
+func (q *inside) removeEntries() error {
+	f, err := q.Form()
+	if err != nil {
+		return err
+	}
+	switch one := updates.Address(f.Get("who")); {
+	case f.Get("what") == "anew":
+		err = updates.BeginAnew(q.R.Context(), q.fs)
+	case f.Get("what") == "guests":
+		_, err = updates.Remove(q.R.Context(), q.fs, updates.Address.Stranger)
+	case one.Stranger():
+		_, err = updates.Remove(q.R.Context(), q.fs, func(a updates.Address) bool { return a == one })
+	default:
+		return space.ErrNotFound
+	}
+	here := q.home() + "/entries"
+	return q.done(err, here, here, page.Note{Text: q.Say("entries.removed")})
+}
