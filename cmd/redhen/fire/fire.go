@@ -1,6 +1,6 @@
 // Package fire is the scripted fire: three boxes in three houses, paired by the
 // command line; while a program writes to one of them, that box is killed and its
-// disk wiped; people go on at the others, with hearts and comments too; a fresh box takes the dead one's place
+// disk wiped; people go on at the others, with hearts, comments and a shopping list too; a fresh box takes the dead one's place
 // under load. Everything is done by real processes of this program. It prints
 // figures and fails on any loss.
 package fire
@@ -45,6 +45,7 @@ type story struct {
 	ledger *ledger
 	alone  *ledger // of writes at the one house that is left
 	talk   *talk
+	shop   *shop
 	began  time.Time
 
 	a, b, c, d *child.Box // a burns, d takes its place; nil = not there
@@ -147,6 +148,9 @@ func (s *story) settle(ctx context.Context) (err error) {
 	if err := s.redhen(ctx, s.a, password, nil, "account", "add", person); err != nil {
 		return err
 	}
+	if err := s.makeShop(ctx); err != nil {
+		return err
+	}
 	if err := s.awaitSafe(ctx, s.a, at.house, bt.house, ct.house); err != nil {
 		return err
 	}
@@ -170,6 +174,10 @@ func (s *story) burn(ctx context.Context) error {
 		return err
 	}
 	s.seconds("fire_album_shown_after", time.Since(start))
+	if s.shop, err = openShop(ctx, s.talk.keepers, s.b); err != nil {
+		return err
+	}
+	defer s.shop.enough()
 	start = time.Now()
 	up, err := s.startUpload(ctx, s.a)
 	if err != nil {
@@ -182,6 +190,7 @@ func (s *story) burn(ctx context.Context) error {
 	reads := startReader(ctx, s.b, s.ledger, s.Seed)
 	defer reads.stop()
 	s.talk.begin(ctx, s.b)
+	close(s.shop.burning)
 	s.a.Kill()
 	burnt := time.Now()
 	up.stop()
@@ -199,6 +208,9 @@ func (s *story) burn(ctx context.Context) error {
 		return err
 	}
 	s.seconds("fire_all_read_at_one_box", time.Since(start))
+	if err := s.shop.report(ctx, s, burnt); err != nil {
+		return err
+	}
 	safe, one := s.ledger.counts()
 	s.count("fire_writes_kept_in_two_houses", safe, "writes")
 	s.count("fire_writes_kept_in_one_house", one, "writes")
@@ -287,7 +299,7 @@ func (s *story) recover(ctx context.Context) (err error) {
 		}
 	}
 	s.seconds("fire_all_read_at_three_boxes", time.Since(start))
-	return s.hearTalk(ctx)
+	return errors.Join(s.hearTalk(ctx), s.shop.check(ctx, s, s.c, s.b, s.d))
 }
 
 // replace has two keepers say what happened.
