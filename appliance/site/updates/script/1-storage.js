@@ -32,6 +32,10 @@ const local = lasting ? {
   remove: (k) => lasting.removeItem(k),
 } : inTab("local");
 
+// A host name may have been another site's.
+if ((local.get(`${OURS}site`) ?? setup.site) !== setup.site) local.keys().forEach(local.remove);
+attempt(() => local.set(`${OURS}site`, setup.site));
+
 const ours = {
   keys: (prefix) => local.keys().filter((k) => k.startsWith(OURS + prefix)).map((k) => k.slice(OURS.length)),
   get: (k) => attempt(() => JSON.parse(local.get(OURS + k)), null),
