@@ -33,6 +33,7 @@ func TestTheLastOldBoxIsUpgraded(t *testing.T) {
 	c.has(c.page(0, "/box/care", nil), "House 2"+behind, "eeper2")
 	c.until("box 1 has told", func() bool { return !strings.Contains(c.page(0, "/box/care", nil), "House 1"+behind) })
 	c.sharesNothing(0, "House 2")
+	c.hasNoSite(0)
 	l.step(1, old)
 	c.prints(c.boxes[0], "House 1"+behind, "status")
 	l.step(2, now)
@@ -46,6 +47,7 @@ func TestTheLastOldBoxIsUpgraded(t *testing.T) {
 	l.isAt(c.boxes...)
 	l.alike(2, c.boxes...)
 	c.sharesWith(0, 2)
+	c.sharesAnApp(0, 2)
 }
 
 // Rule: the circle rises when its last old box leaves. What that alone held came to the
