@@ -42,6 +42,9 @@ function share(draw) {
   return shared;
 }
 
+// One of the circle is a guest, too, until they have shown who they are.
+if (webxdc.logInAt) Object.assign($("footer a"), { href: webxdc.logInAt, hidden: false });
+
 // nameFor is the same for the same thing, whoever has typed it and how.
 const nameFor = (typed) => typed.normalize().toLowerCase().replace(/\s+/g, " ");
 

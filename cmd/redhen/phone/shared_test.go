@@ -258,7 +258,7 @@ func TestTheStartersThatAreApps(t *testing.T) {
 	anna.look("shared-event-new")
 	anna.fill("when", "Samstag, 13. Juni, ab drei", "where", "Mühlenweg 4", "more", "Bringt einen Salat mit.")
 	anna.tap("Speichern")
-	guest.sees("Mühlenweg 4")
+	guest.sees("Mühlenweg 4", "Ich gehöre zu diesem Kreis")
 	guest.tap("Vielleicht")
 	guest.givesName("Gustav")
 	anna.tap("Ja")

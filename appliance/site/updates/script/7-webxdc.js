@@ -6,5 +6,5 @@ window.webxdc = {
   sendUpdateInterval: setup.interval,
   sendUpdateMaxSize: setup.maxSize,
   sendUpdate, setUpdateListener, getAllUpdates, sendToChat, importFiles,
-  askName, selfIsGuest: Boolean(me.secret), // not of webxdc
+  askName, selfIsGuest: Boolean(me.secret), logInAt: setup.ask, // not of webxdc
 };
