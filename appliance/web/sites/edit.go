@@ -138,12 +138,16 @@ func (q *request) save() error {
 	if err != nil {
 		return err
 	}
-	p, err := q.parts(maxTyped)
+	most := maxTyped
+	if q.Who.Account == "" { // anybody may send this
+		most = maxText
+	}
+	p, err := q.parts(int64(most))
 	if err != nil {
 		return err
 	}
 	text, has := p.fields["text"]
-	if !has || len(text) > maxTyped || !isText(file) {
+	if !has || len(text) > most || !isText(file) {
 		return page.ErrTooLarge
 	}
 	f, b := q.FormOf(p.fields), q.editor(file, plain(text), p.fields["base"])

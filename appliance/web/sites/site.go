@@ -26,7 +26,6 @@ type siteBody struct {
 	Open, Edit      string
 
 	Public   bool
-	World    string // what it means to be so
 	Nameless *nameless
 
 	App       bool
@@ -65,9 +64,6 @@ func (q *inside) sitePage() error {
 		about: q.about(), Seen: q.Say(audiences()[q.site.Audience].now), Off: q.switchedOff(), Kept: q.Files.Kept(q.Request, q.site.Name),
 		Open: gate.Path(q.site.Name), Public: q.site.Audience == directory.ForEverybody, Nameless: q.nameless(), Drop: dropForm{Post: q.home() + "/drop"}, Saved: q.justSaved(),
 	}
-	if b.World = q.Say("sites.for.all.text"); b.Nameless != nil {
-		b.World = q.Say("sites.for.all.home")
-	}
 	if err != nil {
 		b.Away = q.Why(err)
 	} else {
@@ -90,7 +86,11 @@ func (q *inside) tellState(ctx context.Context, state draft.State, b *siteBody) 
 		b.Undo = state.Mark
 	}
 	if !state.Published.IsZero() {
-		b.Published = q.Say("sites.published.by", "name", q.names()[state.By], "when", q.When(state.Published))
+		said := "sites.published.by"
+		if state.Undone {
+			said = "sites.undone.by"
+		}
+		b.Published = q.Say(said, "name", q.names()[state.By], "when", q.When(state.Published))
 	}
 	for _, info := range state.Aside {
 		b.Aside = append(b.Aside, aside{info.Name, q.When(info.Created)})

@@ -10,6 +10,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/photos/phototest"
+	"redhen/appliance/preview"
+	"redhen/appliance/preview/heif/heiftest"
 	"redhen/appliance/space"
 )
 
@@ -60,7 +62,7 @@ func audiencesHold(c circle) {
 	stranger := c.at(1, "")
 	showTo := func(who string) answer { defer c.heard(); return c.ada.post(eggs+"/who", "for", who) }
 	stranger.get(seen).lacks("Eggs")
-	c.ada.get(eggs).has("The whole world may read it", "only people on the Wi-Fi", "Get a name in the world")
+	c.ada.get(eggs).has("the whole world can read it", "only people on the Wi-Fi", "Get a name in the world")
 	showTo("all").has("Everybody may read it.", "only people on the Wi-Fi")
 	stranger.get(seen).has("Eggs")
 
@@ -144,6 +146,9 @@ func aPictureLosesItsPlace(c circle) {
 	small := []byte(c.ada.get("/get/eggs-b-more-b/next/" + file).Body)
 	if size, err := jpeg.DecodeConfig(bytes.NewReader(small)); err != nil || size.Height != 1600 || bytes.Contains(small, []byte("Exif")) {
 		c.t.Errorf("the picture is %d by %d, or has what the camera noted: %v", size.Width, size.Height, err)
+	}
+	if preview.Can("a.heic", 1) { // a build may leave that out
+		c.ada.writes(front, "", "picture=IMG_2.HEIC", string(heiftest.Still{Width: 128, Height: 96}.Bytes())).has("The picture is in")
 	}
 	if got := c.ada.writes(front, "still here", "picture=hen.jpg", "no picture").has("That is no picture").typed(); got != "still here" {
 		c.t.Errorf("the editor has %q", got)

@@ -4,9 +4,7 @@ import { chosen, dropped } from "./chosen.mjs";
 // The keyboard's last key ends the name; it chooses no starter.
 const title = document.querySelector("form.begin [name=title]");
 title?.addEventListener("keydown", (event) => {
-  if (event.key !== "Enter" || event.isComposing) return;
-  event.preventDefault();
-  title.form.querySelector(".starters button, .act button")?.focus();
+  if (event.key === "Enter" && !event.isComposing && title.form.querySelector(".starters")) title.blur();
 });
 
 // A site is sent as one form, so that it is there whole or not at all.
@@ -82,7 +80,7 @@ if (editor) {
   const { text, picture, at, base } = editor.elements;
   const { key } = editor.dataset;
   let earlier = null;
-  try { earlier = key && JSON.parse(keep(key)); } catch { /* none */ }
+  try { if (key) earlier = JSON.parse(keep(key)); } catch { /* none */ }
   if (earlier?.text.trim() === text.value.trim()) keep(key, null);
   else if (earlier && !("sent" in document.body.dataset)) {
     const offer = editor.querySelector(".note");
@@ -97,7 +95,9 @@ if (editor) {
   text.addEventListener("input", () => key && keep(key, JSON.stringify({ text: text.value, base: base.value })));
 
   // A picture goes below the line that was typed in last.
-  text.addEventListener("blur", () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
+  for (const touched of ["input", "click", "blur"]) {
+    text.addEventListener(touched, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
+  }
   editor.classList.add("simple");
   picture?.addEventListener("change", () => picture.files.length && editor.requestSubmit(editor.querySelector("[value=picture]")));
 }
