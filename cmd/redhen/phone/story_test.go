@@ -63,7 +63,7 @@ func (h *house) burn(t *testing.T) {
 }
 
 // TestTheFirstHour is the story of three people with phones: Anna begins a circle,
-// Ben joins it with a box of his own, Clara is invited and has none. Ben's house
+// Ben joins it with a box of his own and opens her site, Clara is invited and has none. Ben's house
 // burns; Clara goes on at Anna's.
 func TestTheFirstHour(t *testing.T) { story(t, false) }
 
@@ -90,6 +90,8 @@ func story(t *testing.T, plain bool) {
 	anna.pairs(ben, oak)
 	anna.tours(mill)
 	anna.entersByCode(mill, ben)
+	ben.logsIn(oak, "ben", bens)
+	anna.putsUpASite(mill, ben, oak)
 	invitation := anna.invites("Clara")
 	clara := ben // she is visiting, and takes his phone
 	clara.forgets()
