@@ -32,7 +32,8 @@ func (a *app) demoCommand() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&cfg.Boxes, "boxes", 3, "how many houses")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "keep everything in this folder (default: a temporary one)")
+	cmd.Flags().StringVar(&cfg.App, "app", "", "an .xdc file to publish as a site (default: a shopping list)")
 	cmd.Flags().BoolVar(&cfg.LAN, "lan", false, "open the pages to the local network: the QR code then works on a phone")
-	cmd.Flags().BoolVar(&cfg.Once, "once", false, "end when a file was read back in every house")
+	cmd.Flags().BoolVar(&cfg.Once, "once", false, "end when a file and the sites were read back in every house")
 	return cmd
 }

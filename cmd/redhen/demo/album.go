@@ -20,7 +20,7 @@ var ticks = regexp.MustCompile(`name="who" value="(\w+)"`)
 
 // showAlbum has the person show photos to all keepers, by the pages. The first of them gives a heart, and comments.
 func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
-	robin, err := d.visit(ctx, person)
+	robin, err := d.visit(ctx, 0, person)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
 	if err != nil {
 		return err
 	}
-	keeper, err := d.visit(ctx, keeperOf(0))
+	keeper, err := d.visit(ctx, 0, keeperOf(0))
 	if err != nil {
 		return err
 	}
@@ -58,18 +58,18 @@ func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
 	return err
 }
 
-// visitor is somebody who is logged in at the first box.
+// visitor is somebody who is logged in at a box.
 type visitor struct {
 	client http.Client
 	base   string
 }
 
-func (d *demo) visit(ctx context.Context, login string) (*visitor, error) {
+func (d *demo) visit(ctx context.Context, box int, login string) (*visitor, error) {
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		return nil, fmt.Errorf("demo: %w", err)
 	}
-	v := &visitor{http.Client{Jar: jar}, d.boxes[0].URL()}
+	v := &visitor{http.Client{Jar: jar}, d.boxes[box].URL()}
 	_, _, err = v.send(ctx, http.MethodPost, "/login", url.Values{"login": {login}, "password": {password}})
 	return v, err
 }

@@ -1,6 +1,6 @@
 // Package demo is a circle of several houses on one machine: each box a process of
 // its own, founded and paired through the local interface, with an account that has
-// some photos and files.
+// some photos, files and sites.
 package demo
 
 import (
@@ -18,6 +18,8 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"redhen/appliance/api"
 	"redhen/appliance/status"
 	"redhen/appliance/words"
@@ -32,8 +34,9 @@ type Config struct {
 	Out     io.Writer // is told where everything is
 	Boxes   int       // 1 to 9
 	Dir     string    // where states are kept; "" = a temporary folder, removed at the end
-	Once    bool      // end as soon as a file was read at every box
+	Once    bool      // end as soon as a file and the sites were read at every box
 	LAN     bool      // the pages are open to the local network, for a phone
+	App     string    // an .xdc file that becomes a site; "" = a starter
 }
 
 // The people of the demo.
@@ -49,6 +52,7 @@ type demo struct {
 	Config
 	boxes []*child.Box
 	kept  plan
+	sites []api.Site
 }
 
 // plan is what stays the same when a demo is started again on its folder.
@@ -72,6 +76,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	err = d.start(ctx)
 	if err == nil {
 		err = d.settle(ctx)
+	}
+	if err == nil {
+		d.sites, err = d.boxes[0].Sites(ctx)
 	}
 	if err != nil {
 		return d.failed(ctx, err)
@@ -195,7 +202,10 @@ func (d *demo) settle(ctx context.Context) error {
 	if err := d.awaitSafe(ctx); err != nil {
 		return err
 	}
-	if err := d.writeSamples(ctx); err != nil {
+	var both errgroup.Group
+	both.Go(func() error { return d.writeSamples(ctx) })
+	both.Go(func() error { return d.publishSites(ctx) })
+	if err := both.Wait(); err != nil {
 		return err
 	}
 	return d.awaitSafe(ctx)
@@ -278,7 +288,10 @@ func (d *demo) readEverywhere(ctx context.Context) error {
 		if got.String() != want.body {
 			return fmt.Errorf("demo: %s reads otherwise at %s", want.path, houseOf(i))
 		}
-		fmt.Fprintf(d.Out, "read back at %s: %s\n", houseOf(i), d.boxes[i].URL())
+		if err := d.readSites(ctx, i); err != nil {
+			return err
+		}
+		fmt.Fprintf(d.Out, "read back at %s, with %d sites: %s\n", houseOf(i), len(d.sites), d.boxes[i].URL())
 	}
 	return nil
 }
@@ -305,6 +318,7 @@ func (d *demo) tell() {
 	for i, b := range d.boxes {
 		fmt.Fprintf(w, "%-12s %s   (%s, process %d, %s)\n", houseOf(i), d.link(i), boxOf(i), b.PID(), b.Dir)
 	}
+	d.tellSites()
 	last := len(d.boxes) - 1
 	if len(d.boxes) == 2 {
 		fmt.Fprintln(w, "\nIn the first ten minutes of two houses, a write may be answered when one has it, and follows to the other.")
@@ -316,6 +330,7 @@ The keepers of the boxes (the first is %s) have the same password.
 To try:
   Put a file into one house and look for it in another.
   Open the album under Files, Albums, and write a comment; a keeper sees it at any house.
+  Open the app as two people at two houses; or make a site of your own under Files, New site.
   A file manager or rclone: %s/dav/%s/   (Windows wants this password: %s)
   Is everything safe?       %s status --state %s
   A fire at %s:      kill -9 %d, then go on at another house.
