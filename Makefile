@@ -26,7 +26,7 @@ setup: ## what the tests need besides Go, from Debian
 	@.ci/setup
 
 demo: build ## a circle of three houses on this machine, until Ctrl-C
-	$(REDHEN) demo
+	$(REDHEN) demo --app cmd/redhen/demo/xdc/chess.xdc
 
 test: ## everything that must always pass
 	@rm -rf $(OUT)/steps && mkdir -p $(OUT)/steps && touch $(OUT)/steps/begun
