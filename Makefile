@@ -121,9 +121,9 @@ apps: build ## the full Nextcloud app from its first window through a fire; 5,00
 phone: build ## the pages in a real browser that plays a phone: the short story, and the way in by name
 	@$(call again,./cmd/redhen/phone/ ./cmd/redhen/homes/,-short -timeout 15m)
 
-browsers: build ## the way in by name, in Firefox and WebKit, too
+browsers: build ## the way in by name, in Firefox and WebKit, too; a site that tries to leave its sandbox
 	@.ci/setup browsers
-	@$(call again,./cmd/redhen/homes/,-run '^TestEveryBrowserLetsIn$$' -timeout 10m)
+	@$(call again,./cmd/redhen/homes/,-run '^(TestEveryBrowserLetsIn|TestASiteStaysInItsSandbox)$$' -timeout 10m)
 
 e2e: ## the whole of it: in Chromium, Firefox and WebKit, by day and night, at the desk, without scripts; pictures of every page are in out/screens
 	@.ci/setup browsers
