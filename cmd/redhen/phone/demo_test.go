@@ -27,7 +27,7 @@ func TestTheSitesOfTheDemo(t *testing.T) {
 		t.Fatalf("the demo told of %v", at)
 	}
 	anna, bela := newPhone(t, "Anna", ""), newPhone(t, "Bela", "")
-	anna.do("screen", chromedp.EmulateViewport(1000, 900))
+	anna.do("screen", chromedp.EmulateViewport(1000, 870))
 	anna.open(choir[0])
 	anna.sees("Nine voices")
 	desk := anna.screenshot()
