@@ -121,9 +121,9 @@ func siteRoute(near, has, hides []ident.BoxID, declines bool) ingress.Route {
 	return r
 }
 
-// passesOn counts what this box's door carries from another house to a site's visitor: it goes over this house's line, too.
-func (a *Appliance) passesOn(ctx context.Context, to netip.Addr, n int) error {
-	if !line.Outside(to) {
+// passesOn counts what this box's door carries from another house: it goes over this house's line, too.
+func (a *Appliance) passesOn(ctx context.Context, to netip.Addr, n int, guest bool) error {
+	if a.public.line.Sent(to, n); !guest || !line.Outside(to) {
 		return nil
 	}
 	return a.public.line.Take(ctx, n)

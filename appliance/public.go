@@ -71,7 +71,7 @@ func (a *Appliance) openPublic() (err error) {
 		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, Trips: a.farTrips, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
 	})
 	p.here = ingress.NewListener(a.servesPublicly)
-	p.here.Declines = a.declines
+	p.here.Declines, p.here.Sent = a.declines, p.line.Sent
 	a.host.Handle(ingress.Protocol, p2p.Doors, p.here.Receive)
 	a.host.Handle(ingress.FloodProtocol, p2p.Doors, a.hearFlood)
 	a.host.Handle(domain.KnockProtocol, p2p.Members, p.domain.Answer)

@@ -72,8 +72,8 @@ type Config struct {
 	Open func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	// Here takes the connections that this box serves; nil: none.
 	Here *Listener
-	// Carries is asked before bytes of another box go to a site's visitor, and may hold them back; nil: nothing does.
-	Carries func(ctx context.Context, to netip.Addr, n int) error
+	// Carries is asked before bytes of another box go to a client, and may hold them back; guest: see Route.Guests. nil: nothing does.
+	Carries func(ctx context.Context, to netip.Addr, n int, guest bool) error
 	// Flooded hears, at most once an hour, that many visitors are turned away.
 	Flooded func(Flood)
 	Limits  Limits

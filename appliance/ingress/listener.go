@@ -18,8 +18,10 @@ import (
 // others. The address of each connection is the client's.
 type Listener struct {
 	// Declines says that visitors of a name are taken from this box's own door alone, which has tried
-	// the others then; nil: of none. It is set before the first one comes.
+	// the others then; nil: of none. Like Sent, it is set before the first one comes.
 	Declines func(name string) bool
+	// Sent hears of all bytes that go to clients; nil: nobody does.
+	Sent func(to netip.Addr, n int)
 
 	ready func(name string, acme bool) bool
 	queue chan net.Conn
@@ -73,6 +75,7 @@ func (l *Listener) offer(ctx context.Context, c net.Conn, from netip.AddrPort, h
 
 // give hands a visitor over and waits until it has left; false: nobody takes it.
 func (l *Listener) give(ctx context.Context, v *visitor) bool {
+	v.sent = l.Sent
 	select {
 	case l.queue <- v:
 	case <-l.closed:
@@ -124,6 +127,7 @@ func (conn) RemoteAddr() net.Addr { return name("visitors") }
 type visitor struct {
 	net.Conn
 	from netip.AddrPort
+	sent func(to netip.Addr, n int) // may be nil
 	once sync.Once
 	left chan struct{}
 }
@@ -134,6 +138,14 @@ func newVisitor(c net.Conn, from netip.AddrPort) *visitor {
 
 // RemoteAddr is the client's, also behind another box.
 func (v *visitor) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(v.from) }
+
+func (v *visitor) Write(b []byte) (int, error) {
+	n, err := v.Conn.Write(b)
+	if v.sent != nil {
+		v.sent(v.from.Addr(), n)
+	}
+	return n, err
+}
 
 func (v *visitor) Close() error {
 	v.once.Do(func() { close(v.left) })

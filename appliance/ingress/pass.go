@@ -79,8 +79,8 @@ func (d *Door) pass(ctx context.Context, c net.Conn, from netip.AddrPort, h hell
 			continue
 		}
 		d.habits.note(from.Addr(), box)
-		if r.Guests && d.cfg.Carries != nil {
-			s = carried{s, func(n int) error { return d.cfg.Carries(ctx, from.Addr(), n) }}
+		if d.cfg.Carries != nil {
+			s = carried{s, func(n int) error { return d.cfg.Carries(ctx, from.Addr(), n, r.Guests) }}
 		}
 		join(c, s, d.cfg.Limits.Idle)
 		leave()

@@ -102,7 +102,15 @@ func (l *Line) Take(ctx context.Context, n int) error {
 		return err
 	}
 	l.month.count(int64(n))
+	l.gauge.taken.Add(int64(n))
 	return nil
+}
+
+// Sent notes bytes that have gone to anybody, a visitor or not. They tell what the line takes.
+func (l *Line) Sent(to netip.Addr, n int) {
+	if Outside(to) {
+		l.gauge.sent.Add(int64(n))
+	}
 }
 
 func pause(ctx context.Context, d time.Duration) error {

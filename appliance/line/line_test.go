@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -172,22 +173,32 @@ func TestTheMonth(t *testing.T) {
 	})
 }
 
-// Rule: where the keeper has said nothing, visitors get about half of a slow line, and more of a fast one.
+// Rule: where the keeper has said nothing, visitors get about half of a slow line, also while
+// people take the rest of it again and again; of a fast one they get 20 Mbit/s.
 func TestTheLineIsFoundOut(t *testing.T) {
-	for line, want := range map[float64][2]float64{375_000: {0.45, 0.7}, tenMbit: {0.45, 0.7}, 10 * tenMbit: {0.17, 0.21}} {
+	for _, c := range []struct {
+		line        float64 // bytes a second
+		people      bool    // fill it for 3 seconds of 8
+		least, most float64
+	}{{375_000, false, 0.45, 0.7}, {tenMbit, false, 0.45, 0.7}, {tenMbit, true, 0.4, 0.6}, {375_000, true, 0.4, 0.6}, {10 * tenMbit, false, 0.17, 0.21}} {
 		synctest.Test(t, func(t *testing.T) {
-			var queue, sent float64 // bytes
+			var queue, got float64 // bytes
 			l := New(Config{Trips: func() map[ident.BoxID]time.Duration {
-				wait := time.Duration(queue / line * float64(time.Second))
+				wait := time.Duration(queue / c.line * float64(time.Second))
 				return map[ident.BoxID]time.Duration{"near": 20*time.Millisecond + wait, "far": 200*time.Millisecond + wait}
 			}})
 			const span = 600 // seconds
 			for begun, last := time.Now(), time.Now(); time.Since(begun) < span*time.Second; last = time.Now() {
 				l.Take(t.Context(), 2*slice)
-				queue, sent = min(max(queue+2*slice-time.Since(last).Seconds()*line, 0), line/2), sent+2*slice
+				gone, sent := time.Since(last).Seconds()*c.line, float64(2*slice)
+				if c.people && int(time.Since(begun).Seconds())%8 >= 5 {
+					sent = max(sent, gone+c.line/4-queue)
+				}
+				l.Sent(netip.MustParseAddr("198.51.100.1"), int(sent))
+				queue, got = min(max(queue+sent-gone, 0), c.line/2), got+2*slice
 			}
-			if part := sent / span / line; part < want[0] || part > want[1] {
-				t.Errorf("of %.0f bytes a second visitors got %.2f, want %v", line, part, want)
+			if part := got / span / c.line; part < c.least || part > c.most {
+				t.Errorf("%+v: visitors got %.2f", c, part)
 			}
 		})
 	}
