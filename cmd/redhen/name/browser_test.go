@@ -2,8 +2,6 @@ package name
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/cmd/redhen/chromium"
+	"redhen/cmd/redhen/webdriver"
 )
 
 // browser is Chromium with a virtual authenticator, that trusts the authority.
@@ -22,12 +21,7 @@ type browser struct {
 
 func (v *village) browser() *browser {
 	v.t.Helper()
-	var trusted []string
-	for _, c := range v.pebble.Chain {
-		sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
-		trusted = append(trusted, base64.StdEncoding.EncodeToString(sum[:]))
-	}
-	ctx := chromium.Start(v.t, chromedp.Flag("ignore-certificate-errors-spki-list", strings.Join(trusted, ",")))
+	ctx := chromium.Start(v.t, chromedp.Flag("ignore-certificate-errors-spki-list", webdriver.Config{Trusts: v.pebble.Chain}.TrustedKeys()))
 	b := &browser{v.t, ctx}
 	life, done := context.WithTimeout(ctx, patience)
 	defer done()
@@ -73,7 +67,7 @@ func (v *village) passkey() (served house) {
 		v.t.Fatal(err)
 	}
 	b := v.browser()
-	site := "https://" + Zone
+	site := "https://" + Circle
 	b.do("open", chromedp.Navigate(site+"/login"), chromedp.WaitVisible("#f-login"))
 	for _, h := range houses[1:] {
 		if strings.Contains(b.text(), strings.ToUpper(h.name[:1])+h.name[1:]) {

@@ -27,9 +27,10 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Zone is the name that the server serves; Server and Authority are where they listen.
+// Zone is what the server serves, and Circle the name of a circle in it; Server and Authority are where they listen.
 const (
-	Zone      = "hens.test"
+	Zone      = "test"
+	Circle    = "hens.test"
 	Server    = "127.0.0.53:53"
 	KeyName   = "redhen"
 	Key       = "cmVkaGVuIHJlZGhlbiByZWRoZW4gcmVkaGVuISEhISE=" // of the tests alone
@@ -92,7 +93,7 @@ acl:
     key: redhen
     action: update
 zone:
-  - domain: hens.test
+  - domain: test
     storage: "%[1]s"
     file: hens.zone
     acl: updates
@@ -101,10 +102,10 @@ zone:
     semantic-checks: off
 `
 
-const zoneFile = `$ORIGIN hens.test.
+const zoneFile = `$ORIGIN test.
 $TTL 60
-@ SOA ns.hens.test. admin.hens.test. 1 3600 600 86400 5
-@ NS ns.hens.test.
+@ SOA ns.test. admin.test. 1 3600 600 86400 5
+@ NS ns.test.
 ns A 127.0.0.53
 `
 
@@ -154,12 +155,30 @@ func Lookup(name string) (list []string, err error) {
 	return list, nil
 }
 
+// Enter adds a record to the zone, as whoever has bought a domain does.
+func Enter(record string) error {
+	rr, err := dns.NewRR(record)
+	if err != nil {
+		return err
+	}
+	msg := new(dns.Msg).SetUpdate(dns.Fqdn(Zone))
+	msg.Insert([]dns.RR{rr})
+	msg.SetTsig(dns.Fqdn(KeyName), dns.HmacSHA256, 300, time.Now().Unix())
+	in, _, err := (&dns.Client{TsigSecret: map[string]string{dns.Fqdn(KeyName): Key}}).Exchange(msg, Server)
+	if err == nil && in.Rcode != dns.RcodeSuccess {
+		err = fmt.Errorf("enter %s: %s", record, dns.RcodeToString[in.Rcode])
+	}
+	return err
+}
+
 // Pebble is a running authority.
 type Pebble struct {
 	Roots  string              // file, by which its own pages are trusted
 	Root   *x509.Certificate   // of the certificates that it gives
 	Chain  []*x509.Certificate // of those: what signs them, and Root
+	Log    string              // file, with all that it was asked
 	server *http.Server
+	store  *db.MemoryStore
 }
 
 // StartAuthority runs the authority, whose certificates are valid for so long.
@@ -182,6 +201,7 @@ func StartAuthority(dir string, valid time.Duration) (*Pebble, error) {
 		return nil, err
 	}
 	p := &Pebble{Roots: filepath.Join(dir, "authority.pem"), Root: authority.GetRootCert(0).Cert}
+	p.Log, p.store = filepath.Join(dir, "pebble.log"), store
 	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.Root}
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
 	if err := os.WriteFile(p.Roots, text, 0o600); err != nil {
@@ -194,6 +214,11 @@ func StartAuthority(dir string, valid time.Duration) (*Pebble, error) {
 	p.server = &http.Server{Handler: door.Handler(), ErrorLog: quiet}
 	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // ends with Close
 	return p, nil
+}
+
+// Revoked reports whether the authority has withdrawn a certificate.
+func (p *Pebble) Revoked(c *x509.Certificate) bool {
+	return p.store.GetRevokedCertificateByDER(c.Raw) != nil
 }
 
 // Close ends the authority.

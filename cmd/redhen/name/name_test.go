@@ -80,24 +80,42 @@ func runTests(m *testing.M) int {
 
 // village is a circle with a name in the small internet.
 type village struct {
-	t      *testing.T
-	pebble *Pebble
-	boxes  map[string]*child.Box
-	roots  *x509.CertPool
+	t        *testing.T
+	dir      string
+	patience time.Duration // of await
+	pebble   *Pebble
+	boxes    map[string]*child.Box
+	roots    *x509.CertPool
 }
 
 // houses are the boxes with their own addresses; those with a door can be called.
-var houses = []house{{"gate", "127.0.1.1", true}, {"mill", "127.0.1.2", false}, {"oak", "127.0.1.3", false}}
+var houses = []house{{name: "gate", ip: "127.0.1.1", door: true}, {name: "mill", ip: "127.0.1.2"}, {name: "oak", ip: "127.0.1.3"}}
 
 type house struct {
 	name, ip string
 	door     bool
+	in       string // a namespace of its own, if any
 }
 
 func newVillage(t *testing.T, valid time.Duration) *village {
+	v := emptyVillage(t, valid)
+	for _, h := range houses {
+		v.start(h, filepath.Join(v.dir, h.name))
+	}
+	v.found()
+	return v
+}
+
+// emptyVillage has a name server, and an authority whose certificates are valid for so long.
+func emptyVillage(t *testing.T, valid time.Duration) *village {
 	dir := t.TempDir()
 	ctx, end := context.WithCancel(context.Background())
-	t.Cleanup(end)
+	t.Cleanup(func() { // the next one wants the port
+		end()
+		for _, err := Lookup("ns." + Zone); err == nil; _, err = Lookup("ns." + Zone) {
+			time.Sleep(lookEvery)
+		}
+	})
 	if err := StartServer(ctx, dir); err != nil {
 		t.Fatal(err)
 	}
@@ -106,19 +124,15 @@ func newVillage(t *testing.T, valid time.Duration) *village {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Close)
-	v := &village{t: t, pebble: p, boxes: map[string]*child.Box{}, roots: x509.NewCertPool()}
+	v := &village{t: t, dir: dir, patience: patience, pebble: p, boxes: map[string]*child.Box{}, roots: x509.NewCertPool()}
 	v.roots.AddCert(p.Root)
-	for i := range houses {
-		v.start(houses[i], filepath.Join(dir, houses[i].name))
-	}
-	v.found()
 	return v
 }
 
 func (v *village) start(h house, dir string) {
 	v.t.Helper()
 	cfg := child.Config{
-		Program: os.Getenv(program), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"), HTTP: h.ip + ":80", P2P: 4717,
+		Program: os.Getenv(program), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"), HTTP: h.ip + ":80", P2P: 4717, Namespace: h.in,
 		Flags: []string{"--listen", h.ip, "--https", "", "--renew-look", "3s", "--log", "debug"},
 	}
 	if h.door {
@@ -148,18 +162,23 @@ func (v *village) found() {
 	ctx := v.t.Context()
 	gate := v.boxes["gate"]
 	err := gate.Found(ctx, api.Found{Circle: "Hens", House: "Gate", Box: "gatebox", Keeper: api.Keeper{Login: "gina", Password: password}})
-	for _, name := range []string{"mill", "oak"} {
-		var ticket api.Ticket
-		if err == nil {
-			ticket, err = gate.InviteBox(ctx, api.BoxInvite{Waived: true})
-		}
-		if err == nil {
-			join := api.Join{Ticket: ticket.Text, House: strings.ToUpper(name[:1]) + name[1:], Box: name + "box", Keeper: api.Keeper{Login: name, Password: password}}
-			err = v.boxes[name].Join(ctx, join, func(api.Step) {})
-		}
+	if err != nil {
+		v.t.Fatal(err)
 	}
+	v.join("mill", "mill", "gate")
+	v.join("oak", "oak", "gate")
+	if _, err = gate.AddAccount(ctx, api.NewAccount{Login: "mia", FullName: "Mia", Password: password}); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// join has the box of a house come to the circle.
+func (v *village) join(name, keeper, inviter string) {
+	v.t.Helper()
+	ticket, err := v.boxes[inviter].InviteBox(v.t.Context(), api.BoxInvite{Waived: true})
 	if err == nil {
-		_, err = gate.AddAccount(ctx, api.NewAccount{Login: "mia", FullName: "Mia", Password: password})
+		join := api.Join{Ticket: ticket.Text, House: strings.ToUpper(name[:1]) + name[1:], Box: name + "box", Keeper: api.Keeper{Login: keeper, Password: password}}
+		err = v.boxes[name].Join(v.t.Context(), join, func(api.Step) {})
 	}
 	if err != nil {
 		v.t.Fatal(err)
@@ -167,14 +186,16 @@ func (v *village) found() {
 }
 
 // name gives the circle its name.
-func (v *village) name() {
+func (v *village) name() { v.nameAt("gate") }
+
+func (v *village) nameAt(box string) {
 	v.t.Helper()
 	roots, err := os.ReadFile(v.pebble.Roots)
 	if err != nil {
 		v.t.Fatal(err)
 	}
-	err = v.boxes["gate"].SetName(v.t.Context(), domain.Settings{
-		Domain: Zone, Provider: domain.RFC2136, Server: Server, KeyName: KeyName, Key: Key,
+	err = v.boxes[box].SetName(v.t.Context(), domain.Settings{
+		Domain: Circle, Zone: Zone, Provider: domain.RFC2136, Server: Server, KeyName: KeyName, Key: Key,
 		Authority: Authority, Roots: string(roots), Resolvers: []string{Server},
 	})
 	if err != nil {
@@ -193,8 +214,8 @@ func (v *village) await(what string, holds func() (bool, any)) time.Duration {
 			v.t.Logf("%s: after %.1f s", what, took.Seconds())
 			return took
 		}
-		if time.Since(begun) > patience {
-			v.t.Fatalf("not within %v: %s: %v", patience, what, seen)
+		if time.Since(begun) > v.patience {
+			v.t.Fatalf("not within %v: %s: %v", v.patience, what, seen)
 		}
 		time.Sleep(lookEvery)
 	}
@@ -244,17 +265,17 @@ func TestName(t *testing.T) {
 	v := newVillage(t, 90*time.Second) // renewed a minute after it was issued
 	recorded := v.tap()
 	v.name()
-	v.leads(Zone, "127.0.1.1")
-	v.leads("mill."+Zone, "127.0.1.1")
+	v.leads(Circle, "127.0.1.1")
+	v.leads("mill."+Circle, "127.0.1.1")
 	for _, h := range houses {
 		v.await("a certificate at "+h.name, func() (bool, any) { e := v.ends(h.name); return !e.IsZero(), e })
 	}
-	resp, body, err := v.get("https://"+Zone+"/login", "127.0.1.1")
+	resp, body, err := v.get("https://"+Circle+"/login", "127.0.1.1")
 	if err != nil || resp.StatusCode != 200 || !strings.Contains(body, "Hens") {
 		t.Fatalf("the log-in page: %v %v", resp, err)
 	}
-	resp, _, err = v.get("http://"+Zone+"/login?x=1", "127.0.1.1")
-	if err != nil || resp.StatusCode != http.StatusTemporaryRedirect || resp.Header.Get("Location") != "https://"+Zone+"/login?x=1" {
+	resp, _, err = v.get("http://"+Circle+"/login?x=1", "127.0.1.1")
+	if err != nil || resp.StatusCode != http.StatusTemporaryRedirect || resp.Header.Get("Location") != "https://"+Circle+"/login?x=1" {
 		t.Errorf("in clear: %v %v", resp, err)
 	}
 	v.fire(v.passkey())
@@ -308,13 +329,13 @@ func (v *village) fire(dark house) {
 	back := dark
 	back.door = true
 	v.start(back, filepath.Dir(v.boxes[dark.name].Dir))
-	v.leads(Zone, "127.0.1.1", dark.ip)
-	v.leads(dark.name+"."+Zone, dark.ip)
+	v.leads(Circle, "127.0.1.1", dark.ip)
+	v.leads(dark.name+"."+Circle, dark.ip)
 	v.boxes["gate"].Kill()
-	if took := v.leads(Zone, dark.ip); took > time.Minute {
+	if took := v.leads(Circle, dark.ip); took > time.Minute {
 		v.t.Errorf("the name led to a burnt house for %v", took)
 	}
-	resp, _, err := v.get("https://"+Zone+"/login", dark.ip)
+	resp, _, err := v.get("https://"+Circle+"/login", dark.ip)
 	if err != nil || resp.StatusCode != 200 {
 		v.t.Errorf("at the house that is left: %v %v", resp, err)
 	}
@@ -327,7 +348,7 @@ func (v *village) renewed(at house) {
 	v.t.Helper()
 	was := v.ends(at.name)
 	v.await("a certificate that others renewed, at "+at.name, func() (bool, any) {
-		resp, _, err := v.get("https://"+Zone+"/login", at.ip)
+		resp, _, err := v.get("https://"+Circle+"/login", at.ip)
 		if err != nil {
 			return false, err
 		}

@@ -1,15 +1,22 @@
 package webdriver
 
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"strings"
+)
+
 // The size of a phone's screen.
 const width, height = 390, 844
 
 // Chromium is the browser of Android phones, and of most computers.
-var Chromium = Kind{Name: "Chromium", driver: "chromedriver", wants: func(Config) (map[string]any, error) {
+var Chromium = Kind{Name: "Chromium", driver: "chromedriver", wants: func(cfg Config) (map[string]any, error) {
 	binary, err := find("chromium", "chromium-browser", "google-chrome")
 	options := map[string]any{
 		"binary": binary,
 		"args": []string{"--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--disable-background-networking",
-			"--disable-component-update", "--disable-sync", "--disable-quic", "--disable-extensions", "--mute-audio", "--hide-scrollbars", "--lang=en-GB"},
+			"--disable-component-update", "--disable-sync", "--disable-quic", "--disable-extensions", "--mute-audio", "--hide-scrollbars", "--lang=en-GB",
+			"--ignore-certificate-errors-spki-list=" + cfg.TrustedKeys()},
 		"mobileEmulation": map[string]any{
 			"deviceMetrics": map[string]any{"width": width, "height": height, "pixelRatio": 2, "touch": true, "mobile": true},
 		},
@@ -27,7 +34,19 @@ var Firefox = Kind{Name: "Firefox", driver: "geckodriver", wants: func(cfg Confi
 }}
 
 // WebKit is the engine of Safari, and of every browser on an iPhone.
-var WebKit = Kind{Name: "WebKit", driver: "WebKitWebDriver", screen: true, wants: func(Config) (map[string]any, error) {
+var WebKit = Kind{Name: "WebKit", driver: "WebKitWebDriver", screen: true, wants: func(cfg Config) (map[string]any, error) {
 	binary, err := find("/usr/lib/*/webkit2gtk-4.1/MiniBrowser", "/usr/lib/*/webkit2gtk-4.0/MiniBrowser", "/usr/libexec/webkit2gtk-4.1/MiniBrowser")
-	return map[string]any{"webkitgtk:browserOptions": map[string]any{"binary": binary, "args": []string{"--automation"}}}, err
+	return map[string]any{
+		"acceptInsecureCerts": len(cfg.Trusts) > 0, "webkitgtk:browserOptions": map[string]any{"binary": binary, "args": []string{"--automation"}},
+	}, err
 }}
+
+// TrustedKeys are those of Trusts, as Chromium takes them.
+func (cfg Config) TrustedKeys() string {
+	var keys []string
+	for _, c := range cfg.Trusts {
+		sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
+		keys = append(keys, base64.StdEncoding.EncodeToString(sum[:]))
+	}
+	return strings.Join(keys, ",")
+}

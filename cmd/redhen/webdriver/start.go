@@ -2,6 +2,7 @@ package webdriver
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -32,6 +33,8 @@ type Config struct {
 	Command func(ctx context.Context, name string, args ...string) *exec.Cmd
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	Plain   bool // pages run no scripts; Firefox alone can be driven so
+	// Trusts are authorities that Chromium believes. With any, WebKit believes all.
+	Trusts []*x509.Certificate
 }
 
 // port is where the driver listens, on the loopback address of the phone.
