@@ -361,7 +361,6 @@ func (a *Appliance) openPeople() (err error) {
 	if !a.keyless {
 		a.useRelays()
 	}
-	a.host.BringVisitors(a.visitorNames)
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{

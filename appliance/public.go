@@ -72,6 +72,7 @@ func (a *Appliance) openPublic() (err error) {
 	})
 	p.here = ingress.NewListener(a.servesPublicly)
 	p.here.Declines, p.here.Sent = a.declines, p.line.Sent
+	a.host.BringVisitors(a.visitorNames)
 	a.host.Handle(ingress.Protocol, p2p.Doors, p.here.Receive)
 	a.host.Handle(ingress.FloodProtocol, p2p.Doors, a.hearFlood)
 	a.host.Handle(domain.KnockProtocol, p2p.Members, p.domain.Answer)

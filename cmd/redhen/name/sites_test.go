@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"flag"
 	"io"
 	"io/fs"
 	"net/http"
@@ -21,10 +20,8 @@ import (
 	"redhen/cmd/redhen/child"
 )
 
-var sites = flag.Bool("sites", false, "run the long stories of sites, as make name does")
-
 func long(t *testing.T) {
-	if !*sites {
+	if testing.Short() {
 		t.Skip("make name has sites for the world")
 	}
 }
