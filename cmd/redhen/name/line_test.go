@@ -92,11 +92,7 @@ func (v *village) withSlowHouse() {
 		exec.Command("ip", "netns", "del", lab+"house").Run() // perhaps it was never made
 		exec.Command("ip", "netns", "del", lab+"router").Run()
 	})
-	for command := range strings.Lines(strings.ReplaceAll(behindLine, "@", lab)) {
-		if out, err := exec.Command("ip", strings.Fields(command)...).CombinedOutput(); err != nil {
-			v.t.Fatalf("ip %s: %v: %s", command, err, out)
-		}
-	}
+	v.ip(strings.ReplaceAll(behindLine, "@", lab))
 	for _, h := range []house{{name: "mill", ip: "198.51.100.1"}, {name: "oak", ip: "198.51.100.3"}, {name: "gate", ip: slowHouse, door: true, in: lab + "house"}} {
 		v.start(h, filepath.Join(v.dir, h.name))
 	}
@@ -107,6 +103,16 @@ func (v *village) withSlowHouse() {
 	v.join("oak", "oak", "mill")
 	v.join("gate", "gina", "mill")
 	v.nameAt("mill")
+}
+
+// ip runs the program of that name with each line.
+func (v *village) ip(commands string) {
+	v.t.Helper()
+	for command := range strings.Lines(commands) {
+		if out, err := exec.Command("ip", strings.Fields(command)...).CombinedOutput(); err != nil {
+			v.t.Fatalf("ip %s: %v: %s", command, err, out)
+		}
+	}
 }
 
 func noise(n int) []byte {

@@ -1,8 +1,6 @@
 package name
 
 import (
-	"bytes"
-	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -15,7 +13,7 @@ import (
 
 const (
 	pages   = "https://" + Circle
-	picture = "/files/mia/hen.jpg"
+	picture = "/get/mia/hen.jpg"
 )
 
 // TestASiteStaysAtItsName: at a name below the circle's, a site of Gina's has all its files. It cannot read Mia's pages
@@ -30,14 +28,12 @@ func TestASiteStaysAtItsName(t *testing.T) {
 		page, err := read(v.client().Get("https://choir." + Circle + "/"))
 		return strings.Contains(page, "Hens"), err
 	})
-	put, err := http.NewRequest("PUT", pages+"/dav/mia/hen.jpg", bytes.NewReader(phototest.Photo{Width: 16, Height: 12}.JPEG()))
-	if err == nil {
-		put.SetBasicAuth("mia", password)
-		_, err = read(v.client().Do(put))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	v.await("Mia has a picture", func() (bool, any) {
+		err := ask(t.Context(), v.client(), "PUT", pages+"/dav/mia/hen.jpg", phototest.Photo{Width: 16, Height: 12}.JPEG())
+		return err == nil, err
+	})
+	v.ip("link add none type veth peer name nowhere\naddr add 198.18.0.1/24 dev none\nlink set none up\nlink set nowhere up") // else WebKit asks for no name
+	t.Cleanup(func() { v.ip("link del none") })
 	for _, k := range []webdriver.Kind{webdriver.Chromium, webdriver.WebKit} {
 		t.Run(k.Name, func(t *testing.T) {
 			in := *v
