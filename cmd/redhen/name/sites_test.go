@@ -198,9 +198,11 @@ func (v *village) another(what string, old *x509.Certificate) (cert *x509.Certif
 // theft: the box that is gone was stolen. The key that the circle had then is withdrawn.
 func (v *village) theft(known *x509.Certificate) {
 	v.t.Helper()
-	_, err := v.boxes["mill"].Gone(v.t.Context(), api.Gone{Box: "gatebox", Stolen: true, Keeper: "mill", Password: password, Confirm: "Gate"})
-	if err != nil {
-		v.t.Fatal(err)
+	for _, keeper := range []string{"mill", "oak"} { // of four houses, two say so
+		_, err := v.boxes[keeper].Gone(v.t.Context(), api.Gone{Box: "gatebox", Stolen: true, Keeper: keeper, Password: password, Confirm: "Gate"})
+		if err != nil {
+			v.t.Fatal(err)
+		}
 	}
 	fresh := v.another("a new key after the theft", known)
 	v.await("the old certificate is withdrawn", func() (bool, any) { return v.pebble.Revoked(known) && !v.pebble.Revoked(fresh), nil })
