@@ -67,6 +67,7 @@ func (d Door) translate(w http.ResponseWriter, r *http.Request) *http.Request {
 			carry(w, r, token, strict)
 		}
 		sweep(w, r)
+		unplant(w, r)
 	}
 	return in
 }

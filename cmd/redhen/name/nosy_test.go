@@ -120,6 +120,10 @@ func (p *person) isPriedOn(otherSession string) {
 	p.must(p.Open(site + nosy.Tries{Circle: pages, Picture: picture, Neighbour: neighbour, Login: "gina", Password: password, Token: otherSession}.Page()))
 	p.readsFine()
 	p.must(p.Open(pages + "/me"))
+	if text := p.sees("Hens"); !strings.Contains(text, "Mia") && !strings.Contains(text, "gina") {
+		p.t.Log("this browser takes “__Host-” cookies from sub-names: one page was nobody's, and has removed them")
+		p.must(p.Open(pages + "/me"))
+	}
 	if text := p.sees("Mia"); strings.Contains(text, "gina") || !strings.Contains(text, "Log out") {
 		p.t.Errorf("after the site: %s", text)
 	}
