@@ -2,6 +2,7 @@ package cookie
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -13,18 +14,24 @@ func unplant(w http.ResponseWriter, r *http.Request) {
 	}
 	host, _, _ := strings.Cut(r.Host, ":")
 	_, above, _ := strings.Cut(host, ".") // at the name of a house
+	names := []string{""}                 // a cookie without a name is sent as its value, which may look like one of ours
+	for _, c := range r.Cookies() {
+		if strings.HasPrefix(c.Name, boundSession) && !slices.Contains(names, c.Name) {
+			names = append(names, c.Name)
+		}
+	}
 	left := maxSweep
 	for _, path := range pathsOf(r.URL.EscapedPath()) {
-		for _, c := range r.Cookies() {
+		for _, name := range names {
 			for _, domain := range []string{host, above} {
-				if !strings.HasPrefix(c.Name, boundSession) || !strings.Contains(domain, ".") {
-					continue
+				line := name + strings.TrimPrefix((&http.Cookie{Name: "n", Value: "gone", Domain: domain, Path: path, MaxAge: -1, Secure: true}).String(), "n")
+				if left -= len(line); left > 0 && strings.Contains(domain, ".") && strings.Contains(line, "; Domain=") {
+					w.Header().Add("Set-Cookie", line)
 				}
-				if left -= len(c.Name) + len(domain) + len(path) + 64; left < 0 {
-					return
-				}
-				http.SetCookie(w, &http.Cookie{Name: c.Name, Domain: domain, Path: path, MaxAge: -1, Secure: true})
 			}
+		}
+		if left <= 0 {
+			return
 		}
 	}
 }

@@ -44,6 +44,10 @@ func TestASiteInTheWorld(t *testing.T) {
 	v.publish("eggs", "mia", "everybody", fstest.MapFS{"index.md": {Data: []byte("# " + freshEggs)}})
 	v.leads(eggs, "127.0.1.1", mill.ip)
 	v.answers(eggs)
+	v.await("the circle's pages answer", func() (bool, any) {
+		_, err := read(v.client().Get(pages + "/login"))
+		return err == nil, err
+	})
 	v.plainAnswers()
 	first := v.ownDomain()
 	v.lateHouse()
