@@ -202,10 +202,11 @@ func (v *village) another(what string, old *x509.Certificate) (cert *x509.Certif
 // theft: the box that is gone was stolen. The key that the circle had then is withdrawn.
 func (v *village) theft(known *x509.Certificate) {
 	v.t.Helper()
-	for _, keeper := range []string{"mill", "oak"} { // of four houses, two say so
-		_, err := v.boxes[keeper].Gone(v.t.Context(), api.Gone{Box: "gatebox", Stolen: true, Keeper: keeper, Password: password, Confirm: "Gate"})
-		if err != nil {
-			v.t.Fatal(err)
+	for i, keeper := range []string{"mill", "oak"} { // of four houses, two say so
+		time.Sleep(2 * time.Second) // the second when their box has heard the first
+		agreed, err := v.boxes[keeper].Gone(v.t.Context(), api.Gone{Box: "gatebox", Stolen: true, Keeper: keeper, Password: password, Confirm: "Gate"})
+		if err != nil || agreed.More != 1-i {
+			v.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)
 		}
 	}
 	fresh := v.another("a new key after the theft", known)
