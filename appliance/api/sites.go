@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -13,11 +14,13 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/joint"
 	"redhen/appliance/site"
 	"redhen/appliance/site/draft"
 	"redhen/appliance/site/gate"
 	"redhen/appliance/space"
 	"redhen/provision/ident"
+	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 )
 
@@ -129,7 +132,14 @@ func (s *server) existingSite(r *http.Request) (site.Site, ident.AccountID, erro
 // publish puts the ZIP in the body in the place of a site's pages, and first makes the site if need be.
 func (s *server) publish(r *http.Request) (any, error) {
 	found, who, err := s.findSite(r)
-	if err == nil && found.ID == 0 {
+	if err != nil {
+		return nil, err
+	}
+	body := bufio.NewReader(r.Body)
+	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // a wrong file makes no empty site
+		return nil, &space.Refusal{Is: catalog.ErrInvalid, Code: "site-no-zip"}
+	}
+	if found.ID == 0 {
 		if found, err = s.makeSite(r.Context(), who, r.PathValue("site")); err == nil {
 			who = found.Makers[0]
 		}
@@ -138,11 +148,14 @@ func (s *server) publish(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.changeSite(found, who, func(d draft.Draft) (draft.Result, error) {
-		return d.Replace(r.Context(), draft.Zip(space.Expect(r.Body, r.ContentLength)))
+		return d.Replace(r.Context(), draft.Zip(space.Expect(body, r.ContentLength)))
 	})
 }
 
 func (s *server) makeSite(ctx context.Context, who ident.AccountID, title string) (site.Site, error) {
+	if _, err := joint.CleanTitle(title); err != nil {
+		return site.Site{}, &Error{CodeBadRequest, fmt.Sprintf("The name of a site has 1 to %d letters. Nothing was changed. Choose another.", joint.MaxTitle)}
+	}
 	if who == "" {
 		all, err := s.Circle.Accounts()
 		if err != nil || len(all) != 1 {

@@ -82,6 +82,8 @@ func TestPackedAsPeopleDoItIsTheSameSite(t *testing.T) {
 func badZips(t testing.TB) map[string][]byte {
 	good := zipOf(t, nil, "index.html", "b")
 	odd := func(change func(*zip.FileHeader)) []byte { return zipOf(t, change, "index.html", "b") }
+	lying := bytes.Clone(good) // more comes out than its list says
+	lying[bytes.Index(lying, []byte("PK\x01\x02"))+24] = 1
 	many := make([]string, site.MaxFiles+1)
 	for i := range many {
 		many[i] = strings.Repeat("d/", i%3) + "f" + string(rune(0x4e00+i))
@@ -90,7 +92,7 @@ func badZips(t testing.TB) map[string][]byte {
 		"is not a ZIP":          []byte("<html>Please log in"),
 		"its end is missing":    good[:len(good)-30],
 		"is damaged":            odd(func(h *zip.FileHeader) { h.CRC32++ }),
-		"ZIP is damaged":        odd(func(h *zip.FileHeader) { h.UncompressedSize64, h.UncompressedSize = 0, 0 }), // more comes out than it says
+		"ZIP is damaged":        lying,
 		"1 GB":                  odd(func(h *zip.FileHeader) { h.UncompressedSize64 = 1 << 63 }),
 		"password":              odd(func(h *zip.FileHeader) { h.Flags |= 1 }),
 		"“b” is packed":         odd(func(h *zip.FileHeader) { h.Method = 14 }),

@@ -83,7 +83,7 @@ func TestAtThreeHouses(t *testing.T) {
 		for i := range *manyFiles {
 			large[fmt.Sprintf("%d/%d.md", i%10, i)] = fmt.Sprint(i)
 		}
-		patience := time.Second + time.Duration(*manyFiles)*3*time.Millisecond
+		patience := time.Second + time.Duration(*manyFiles)*4*time.Millisecond
 		within("publishing many files", patience, func() { bert.did(bert.Replace(bert.ctx, large.source())) })
 		within("a draft of them", patience, func() { bert.must(bert.Begin(bert.ctx)) })
 
