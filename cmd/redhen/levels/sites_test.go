@@ -23,7 +23,7 @@ func (c *circle) publishesAnApp(i int) error {
 // hasNoSite guards that none is made beside an old box, and so no record of one.
 func (c *circle) hasNoSite(i int) {
 	c.t.Helper()
-	c.has(fmt.Sprint(c.publishesAnApp(i)), "updated")
+	c.has(fmt.Sprint(c.publishesAnApp(i)), "too old", "update")
 	if said, err := read(http.Get(c.boxes[i].URL() + "/~list/_updates")); err == nil {
 		c.t.Errorf("a site answers beside an old box: %s", said)
 	}
