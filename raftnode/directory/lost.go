@@ -123,10 +123,12 @@ func (b *BeginAnew) apply(t *txn) Code {
 
 // noteOf tells the diary what became of a space. It names the owner, and no album: everybody reads it.
 func (t *txn) noteOf(s Space, what string) {
-	kind := "album-"
+	owner, _ := t.Account(s.Owner)
+	kind, about := "album-", map[string]string{"name": owner.Name}
 	if t.IsOwn(s) {
 		kind = "files-"
+	} else if s.Site != nil {
+		kind, about = "site-", map[string]string{"site": s.Name}
 	}
-	owner, _ := t.Account(s.Owner)
-	t.note(Entry{What: kind + what, About: map[string]string{"name": owner.Name}})
+	t.note(Entry{What: kind + what, About: about})
 }

@@ -161,3 +161,14 @@ func TestOnlyALostSpaceBeginsAnew(t *testing.T) {
 		t.Errorf("after it began anew: %+v", p)
 	}
 }
+
+func TestTheDiaryNamesALostSite(t *testing.T) {
+	h := hosted(t)
+	by, eggs := h.boxes[0], Space{ID: siteID, Name: "eggs", Owner: idOf("a"), Site: &Site{}}
+	h.want(Done, by, Command{CreateSpace: &NewSpace{eggs, by.space().Replicas}})
+	p, _ := h.view().Placement(siteID)
+	h.want(Done, by, Command{LoseSpace: &LoseSpace{Space: siteID, If: p.Version}})
+	if last := h.view().Diary(1)[0]; last.What != "site-lost" || last.About["site"] != "eggs" {
+		t.Errorf("the diary says %+v", last)
+	}
+}
