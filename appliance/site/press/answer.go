@@ -31,7 +31,7 @@ type body struct {
 	plain, packed []byte
 }
 
-func (b *body) size() int { return len(b.plain) + len(b.packed) }
+func (b *body) Size() int { return len(b.plain) + len(b.packed) }
 
 // made returns the body of a text that the press has made.
 func made(media string, text []byte) *body {

@@ -18,7 +18,7 @@ type key struct {
 // sized is what can be kept.
 type sized interface {
 	// size is about how many bytes it holds on to.
-	size() int
+	Size() int
 }
 
 type kept struct {
@@ -55,7 +55,7 @@ func (c *cache) get(k key) sized {
 }
 
 func (c *cache) put(k key, value sized) {
-	entry := kept{k, value, keptBytes + len(k.at) + value.size()}
+	entry := kept{k, value, keptBytes + len(k.at) + value.Size()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byKey[k] != nil {

@@ -43,7 +43,7 @@ type entry struct {
 	bytes int64
 }
 
-func (n entry) size() int { return 100 + len(n.path) + len(n.tag) }
+func (n entry) Size() int { return 100 + len(n.path) + len(n.tag) }
 
 func (n entry) name() string { return n.path[strings.LastIndexByte(n.path, '/')+1:] }
 
@@ -140,9 +140,9 @@ type folder struct {
 	byName map[string]int
 }
 
-func (f *folder) size() (n int) {
+func (f *folder) Size() (n int) {
 	for _, e := range f.entries {
-		n += 2 * e.size()
+		n += 2 * e.Size()
 	}
 	return n
 }

@@ -54,12 +54,12 @@ func (e *edition) feed(ctx context.Context) (answer, error) {
 	if len(pages) == 0 {
 		return e.missing(ctx)
 	}
-	top, title := e.visit.Origin+e.visit.Base, cmp.Or(o.home.title, e.visit.Site.Title)
+	top, title := e.visit.Origin+e.visit.Base, cmp.Or(o.home.Title, e.visit.Site.Title)
 	b, err := fromLists(e, key{what: "feed", of: e.top.tag, at: top + "\x00" + title}, func() (*body, error) {
-		f := atomFeed{Lang: o.langOf(pages[0].summary), ID: e.idOf(""), Title: title, Subtitle: o.home.description, Author: title,
-			Updated: pages[0].date.Format(time.RFC3339), Links: []atomLink{{"alternate", top}, {"self", top + feedName}}}
+		f := atomFeed{Lang: o.langOf(pages[0].Summary), ID: e.idOf(""), Title: title, Subtitle: o.home.Description, Author: title,
+			Updated: pages[0].Date.Format(time.RFC3339), Links: []atomLink{{"alternate", top}, {"self", top + feedName}}}
 		for _, l := range pages[:min(len(pages), maxFed)] {
-			entry, err := e.feedEntry(ctx, l, top, o.langOf(l.summary))
+			entry, err := e.feedEntry(ctx, l, top, o.langOf(l.Summary))
 			if err != nil {
 				return nil, err
 			}
@@ -72,15 +72,15 @@ func (e *edition) feed(ctx context.Context) (answer, error) {
 }
 
 func (e *edition) feedEntry(ctx context.Context, l listed, top, lang string) (atomEntry, error) {
-	date := l.date.Format(time.RFC3339)
-	entry := atomEntry{ID: e.idOf(l.address), Title: l.title, Published: date, Updated: date,
-		Link: atomLink{"alternate", top + escaped(l.address)}, Summary: l.description}
+	date := l.Date.Format(time.RFC3339)
+	entry := atomEntry{ID: e.idOf(l.address), Title: l.Title, Published: date, Updated: date,
+		Link: atomLink{"alternate", top + escaped(l.address)}, Summary: l.Description}
 	if !l.file.isMarkdown() || l.file.bytes > maxKept {
 		return entry, nil
 	}
 	a, err := e.article(ctx, l.file, top, lang)
-	if err == nil && a.size() <= 2*maxKept {
-		entry.Content = &atomHTML{"html", a.before + a.head + a.rest}
+	if err == nil && a.Size() <= 2*maxKept {
+		entry.Content = &atomHTML{"html", a.Before + a.Head + a.Rest}
 	}
 	return entry, err
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/site"
+	"redhen/appliance/site/markdown"
 )
 
 // notice is a page of our own, in the visitor's language.
@@ -47,7 +48,7 @@ func (e *edition) missing(ctx context.Context) (a answer, err error) {
 		s := &sheet{Site: v.Site.Title, Style: e.styleAt(v.Base)}
 		if index, _ := top.index(); index.isMarkdown() { // a style of another kind of site does not know our page
 			var err error
-			if s, _, err = e.frame(ctx, summary{}, "404"); err != nil {
+			if s, _, err = e.frame(ctx, markdown.Summary{}, "404"); err != nil {
 				return nil, err
 			}
 		}

@@ -3,13 +3,12 @@ package press
 import (
 	"cmp"
 	"context"
-	"html"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/site/markdown"
 )
 
 // How much of a site menus, lists and the feed know: the upper folders first, and in each the last names.
@@ -17,74 +16,25 @@ const (
 	maxListed  = 1000 // pages
 	maxFolders = 200
 	maxSummed  = 4 << 10 // bytes of each page
-	maxLine    = 200     // letters of a title or description
 	readers    = 8       // pages that are read at once: they may be at another house
 )
 
-// summary is what the beginning of a page says of it.
-type summary struct {
-	title, description, menu string
-	// lang is what it says, guessed what it seems.
-	lang, guessed, colour string
-	date                  time.Time
-	unlisted              bool
-}
-
-func (s summary) size() int { return 200 + len(s.title) + len(s.description) + len(s.menu) }
-
-var htmlTitle = regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title`)
-
-func (e *edition) summary(ctx context.Context, n entry) (summary, error) {
-	return fromFile(ctx, e, key{what: "summary", of: n.tag, at: n.name()}, nil, func() (summary, error) {
+func (e *edition) summary(ctx context.Context, n entry) (markdown.Summary, error) {
+	return fromFile(ctx, e, key{what: "summary", of: n.tag, at: n.name()}, nil, func() (markdown.Summary, error) {
 		source, err := e.readText(ctx, n, maxSummed)
 		if err != nil {
-			return summary{}, err
+			return markdown.Summary{}, err
 		}
 		if n.isMarkdown() {
-			return e.markdown.summary(source, n.name()), nil
+			return e.markdown.Summary(source, n.name()), nil
 		}
-		s := summary{date: matter(nil).date(n.name())}
-		if m := htmlTitle.FindStringSubmatch(source); m != nil {
-			s.title = line(html.UnescapeString(m[1]))
-		}
-		return s, nil
+		return markdown.SummaryOfHTML(source, n.name()), nil
 	})
-}
-
-func (m *markdown) summary(source, name string) summary {
-	set, source := cutMatter(source)
-	s := summary{title: set.title(), description: set.description(), menu: line(set.menu()), lang: set.lang(), guessed: guessLang(source),
-		colour: set.colour(), date: set.date(name), unlisted: set.unlisted()}
-	if t, err := m.parse(source, cmp.Or(s.lang, s.guessed)); err == nil {
-		if h := t.headline(); h != nil {
-			s.title = cmp.Or(s.title, t.plain(h))
-		}
-		for n := t.root.FirstChild(); n != nil && s.description == ""; n = n.NextSibling() {
-			if t.isProse(n) {
-				s.description = t.plain(n)
-			}
-		}
-	}
-	s.title, s.description, s.lang = line(s.title), line(s.description), strings.Clone(s.lang)
-	return s
-}
-
-// line makes one short line of a text, which holds on to no other.
-func line(text string) string {
-	text = strings.Join(strings.Fields(text), " ")
-	if letters := []rune(text); len(letters) > maxLine {
-		text = string(letters[:maxLine])
-		if space := strings.LastIndexByte(text, ' '); space > len(text)/2 {
-			text = text[:space]
-		}
-		text += " …"
-	}
-	return strings.Clone(text)
 }
 
 // listed is a page, or a folder with pages in it.
 type listed struct {
-	summary
+	markdown.Summary
 	address string
 	// file is empty for a folder without an index.
 	file entry
@@ -97,14 +47,14 @@ func (l listed) within() string {
 
 // outline is the pages of a site.
 type outline struct {
-	home summary
+	home markdown.Summary
 	// pages has all others: first the dated ones, the newest first, then the rest by their names.
 	pages []listed
 }
 
-func (o *outline) size() (n int) {
+func (o *outline) Size() (n int) {
 	for _, l := range o.pages {
-		n += l.summary.size() + 2*l.file.size()
+		n += l.Summary.Size() + 2*l.file.Size()
 	}
 	return n
 }
@@ -112,7 +62,7 @@ func (o *outline) size() (n int) {
 // dated returns the dated pages below the address of a folder.
 func (o *outline) dated(below string) (pages []listed) {
 	for _, l := range o.pages {
-		if !l.date.IsZero() && strings.HasPrefix(l.address, below) && l.address != below {
+		if !l.Date.IsZero() && strings.HasPrefix(l.address, below) && l.address != below {
 			pages = append(pages, l)
 		}
 	}
@@ -122,7 +72,7 @@ func (o *outline) dated(below string) (pages []listed) {
 // undated returns the other pages of a folder, and its folders.
 func (o *outline) undated(in string) (pages []listed) {
 	for _, l := range o.pages {
-		if l.date.IsZero() && l.within() == in {
+		if l.Date.IsZero() && l.within() == in {
 			pages = append(pages, l)
 		}
 	}
@@ -139,7 +89,7 @@ func (e *edition) outline(ctx context.Context) (*outline, error) {
 		group.SetLimit(readers)
 		for i := range pages {
 			group.Go(func() (err error) {
-				pages[i].summary, err = e.summary(ctx, pages[i].file)
+				pages[i].Summary, err = e.summary(ctx, pages[i].file)
 				return err
 			})
 		}
@@ -183,15 +133,15 @@ func newOutline(pages []listed) *outline {
 	for i := 0; i < len(pages); i++ {
 		l := pages[i]
 		if l.address == "" {
-			o.home = l.summary
+			o.home = l.Summary
 			continue
 		}
-		if l.unlisted {
+		if l.Unlisted {
 			continue
 		}
 		name := strings.TrimSuffix(l.address[len(l.within()):], "/")
-		if l.title = cmp.Or(l.title, titleOfName(name)); l.date.IsZero() && l.file.path != "" {
-			l.date = matter(nil).date(name) // a folder for each piece of news, with its pictures
+		if l.Title = cmp.Or(l.Title, markdown.TitleOfName(name)); l.Date.IsZero() && l.file.path != "" {
+			l.Date = markdown.DateOfName(name) // a folder for each piece of news, with its pictures
 		}
 		o.pages = append(o.pages, l)
 		if in := l.within(); !known[in] && !known[strings.TrimSuffix(in, "/")] {
@@ -199,7 +149,7 @@ func newOutline(pages []listed) *outline {
 		}
 	}
 	slices.SortFunc(o.pages, func(a, b listed) int {
-		return cmp.Or(b.date.Compare(a.date), cmp.Compare(strings.ToLower(a.address), strings.ToLower(b.address)))
+		return cmp.Or(b.Date.Compare(a.Date), cmp.Compare(strings.ToLower(a.address), strings.ToLower(b.address)))
 	})
 	return o
 }

@@ -13,8 +13,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"redhen/appliance/site/markdown"
 	"redhen/appliance/words"
 )
+
+// A headline with more letters, or with a word that has, is set smaller.
+const longHeadline, longWord = 28, 13
 
 const (
 	maxMenu   = 7 // pages that the menu shows at once
@@ -53,7 +57,7 @@ type item struct {
 
 // page answers with a Markdown file as a page, or with the list of a folder.
 func (e *edition) page(ctx context.Context, n entry, address string) (answer, error) {
-	if !n.dir && n.bytes > maxMarkdown {
+	if !n.dir && n.bytes > markdown.MaxBytes {
 		return e.asText(ctx, n)
 	}
 	v := e.visit
@@ -90,7 +94,7 @@ func (p *Press) print(s *sheet) *body {
 }
 
 func (e *edition) sheet(ctx context.Context, n entry, address string) (s *sheet, err error) {
-	var own summary
+	var own markdown.Summary
 	if !n.dir {
 		if own, err = e.summary(ctx, n); err != nil {
 			return nil, err
@@ -100,14 +104,14 @@ func (e *edition) sheet(ctx context.Context, n entry, address string) (s *sheet,
 	if err != nil {
 		return nil, err
 	}
-	s.Title, s.Description, s.Address = cmp.Or(own.title, s.Site), own.description, e.visit.Origin+e.visit.Base+escaped(address)
+	s.Title, s.Description, s.Address = cmp.Or(own.Title, s.Site), own.Description, e.visit.Origin+e.visit.Base+escaped(address)
 	if s.Below = address != ""; s.Below {
 		name := strings.TrimSuffix(address[len(listed{address: address}.within()):], "/")
-		if s.Title = cmp.Or(own.title, titleOfName(name)); own.date.IsZero() {
-			own.date = matter(nil).date(name)
+		if s.Title = cmp.Or(own.Title, markdown.TitleOfName(name)); own.Date.IsZero() {
+			own.Date = markdown.DateOfName(name)
 		}
 	}
-	s.Date = e.item(s, listed{summary: own})
+	s.Date = e.item(s, listed{Summary: own})
 	if !n.dir {
 		a, err := e.article(ctx, n, e.visit.Base, s.Lang)
 		if err != nil {
@@ -120,18 +124,18 @@ func (e *edition) sheet(ctx context.Context, n entry, address string) (s *sheet,
 }
 
 // take puts an article on the sheet. Its HTML is the renderer's, which lets none of the text's through.
-func (s *sheet) take(a *article, origin string) {
-	s.Before, s.Headline, s.Head, s.Rest = template.HTML(a.before), template.HTML(a.headline), template.HTML(a.head), template.HTML(a.rest)
-	if a.typed {
+func (s *sheet) take(a *markdown.Article, origin string) {
+	s.Before, s.Headline, s.Head, s.Rest = template.HTML(a.Before), template.HTML(a.Headline), template.HTML(a.Head), template.HTML(a.Rest)
+	if a.Typed {
 		s.Head = template.HTML(`<p class="note">` + html.EscapeString(s.Words.Say("press.typed")) + "</p>")
 	}
-	if s.Picture = a.picture; strings.HasPrefix(a.picture, "/") && !strings.HasPrefix(a.picture, "//") {
-		s.Picture = origin + a.picture
+	if s.Picture = a.Picture; strings.HasPrefix(a.Picture, "/") && !strings.HasPrefix(a.Picture, "//") {
+		s.Picture = origin + a.Picture
 	}
 }
 
 // frame returns a sheet with what all pages of the site have.
-func (e *edition) frame(ctx context.Context, own summary, address string) (*sheet, *outline, error) {
+func (e *edition) frame(ctx context.Context, own markdown.Summary, address string) (*sheet, *outline, error) {
 	o, err := e.outline(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -141,8 +145,8 @@ func (e *edition) frame(ctx context.Context, own summary, address string) (*shee
 		return nil, nil, err
 	}
 	base := e.visit.Base
-	s := &sheet{Lang: o.langOf(own), Colour: cmp.Or(own.colour, o.home.colour), Site: cmp.Or(o.home.title, e.visit.Site.Title), Style: e.styleAt(base)}
-	s.Words = wordsOf(s.Lang)
+	s := &sheet{Lang: o.langOf(own), Colour: cmp.Or(own.Colour, o.home.Colour), Site: cmp.Or(o.home.Title, e.visit.Site.Title), Style: e.styleAt(base)}
+	s.Words = markdown.WordsOf(s.Lang)
 	if n, ok := top.file("style.css"); ok {
 		s.Style = base + escaped(n.name())
 	}
@@ -159,8 +163,8 @@ func (e *edition) frame(ctx context.Context, own summary, address string) (*shee
 func (p *Press) styleAt(base string) string { return base + ourStyle + "?v=" + p.style.tag }
 
 // langOf returns the language of a page; empty when nobody can tell.
-func (o *outline) langOf(page summary) string {
-	return cmp.Or(page.lang, o.home.lang, page.guessed, o.home.guessed)
+func (o *outline) langOf(page markdown.Summary) string {
+	return cmp.Or(page.Lang, o.home.Lang, page.Guessed, o.home.Guessed)
 }
 
 // menu has the first page, and the pages and folders beside it. A site of one page has none.
@@ -169,10 +173,10 @@ func (e *edition) menu(s *sheet, o *outline, address string) {
 	if len(others) == 0 && address == "" {
 		return
 	}
-	s.Menu = []item{{Href: e.visit.Base, Title: cmp.Or(o.home.menu, s.Words.Say("press.first")), Current: address == ""}}
+	s.Menu = []item{{Href: e.visit.Base, Title: cmp.Or(o.home.Menu, s.Words.Say("press.first")), Current: address == ""}}
 	for _, l := range others {
 		current := address == l.address || strings.HasPrefix(address, strings.TrimSuffix(l.address, "/")+"/")
-		s.Menu = append(s.Menu, item{Href: e.visit.Base + escaped(l.address), Title: cmp.Or(l.menu, l.title), Current: current})
+		s.Menu = append(s.Menu, item{Href: e.visit.Base + escaped(l.address), Title: cmp.Or(l.Menu, l.Title), Current: current})
 	}
 	if len(s.Menu) > maxMenu {
 		s.Menu, s.More = s.Menu[:maxMenu-1], s.Menu[maxMenu-1:]
@@ -200,12 +204,31 @@ func (e *edition) listBelow(s *sheet, o *outline, address string) {
 }
 
 func (e *edition) item(s *sheet, l listed) item {
-	it := item{Href: e.visit.Base + escaped(l.address), Title: l.title, Description: l.description}
-	if !l.date.IsZero() {
-		it.Stamp = l.date.Format(time.DateOnly)
+	it := item{Href: e.visit.Base + escaped(l.address), Title: l.Title, Description: l.Description}
+	if !l.Date.IsZero() {
+		it.Stamp = l.Date.Format(time.DateOnly)
 		if it.Day = it.Stamp; s.Lang == "" || strings.HasPrefix(s.Lang, s.Words.Lang()) {
-			it.Day = s.Words.LongDate(l.date)
+			it.Day = s.Words.LongDate(l.Date)
 		}
 	}
 	return it
+}
+
+// article returns a Markdown file as HTML whose links begin with top.
+func (e *edition) article(ctx context.Context, n entry, top, lang string) (*markdown.Article, error) {
+	k, turn := key{what: "article " + lang, of: n.tag, at: top + "\x00" + n.path}, places(nil)
+	if n.bytes > maxKept {
+		turn = e.reading
+	}
+	return fromFile(ctx, e, k, turn, func() (*markdown.Article, error) {
+		source, err := e.readText(ctx, n, markdown.MaxBytes)
+		if err == nil {
+			err = e.parsing.take(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+		defer e.parsing.leave()
+		return e.markdown.Article(source, lang, markdown.Links{Top: top, From: n.path}), nil
+	})
 }

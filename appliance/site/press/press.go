@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/site"
+	"redhen/appliance/site/markdown"
 	"redhen/appliance/site/starter"
 	"redhen/appliance/space"
 )
@@ -22,7 +23,7 @@ type Files interface {
 type Press struct {
 	files    Files
 	cache    *cache
-	markdown *markdown
+	markdown *markdown.Reader
 	layout   *template.Template
 	style    *body
 	// A large file is in memory only while it has a place in reading; Markdown is parsed only with one in parsing.
@@ -41,7 +42,7 @@ const (
 // New returns a press. One serves all sites of a box.
 func New(files Files) *Press {
 	return &Press{
-		files: files, cache: newCache(cacheBytes), markdown: newMarkdown(), layout: newLayout(),
+		files: files, cache: newCache(cacheBytes), markdown: markdown.New(), layout: newLayout(),
 		style: made(mediaCSS, []byte(starter.Style())), reading: make(places, 2), parsing: make(places, 1),
 	}
 }

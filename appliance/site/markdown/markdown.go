@@ -1,4 +1,6 @@
-package press
+// Package markdown lays plain text out as a page: it sees leads, pictures, galleries and buttons in Markdown, and
+// what the lines at its beginning say. Whatever the text, that takes bounded time and memory.
+package markdown
 
 import (
 	"bufio"
@@ -19,11 +21,11 @@ import (
 
 // What a page may cost. A text past one of these is shown as it was typed.
 const (
-	maxMarkdown = 1 << 20 // bytes: a long novel
-	maxMarks    = 100_000 // lines, cells and signs that mean something; each takes some 300 bytes while it is parsed
-	maxTangle   = 100e6   // the signs of each paragraph times its bytes, added up: what looking for their partners may take
-	maxNesting  = 40      // quotes and lists that begin in one line
-	maxHTML     = 3 << 20 // bytes that come out
+	MaxBytes   = 1 << 20 // a long novel; the caller sees to it
+	maxMarks   = 100_000 // lines, cells and signs that mean something; each takes some 300 bytes while it is parsed
+	maxTangle  = 100e6   // the signs of each paragraph times its bytes, added up: what looking for their partners may take
+	maxNesting = 40      // quotes and lists that begin in one line
+	maxHTML    = 3 << 20 // bytes that come out
 	// maxParsing is for what nobody has foreseen.
 	maxParsing = 2 * time.Second
 )
@@ -31,14 +33,15 @@ const (
 // errCostly: a text is past the limits.
 var errCostly = errors.New("too much for one page")
 
-// markdown reads Markdown, with the quotation marks of each language.
-type markdown struct {
+// Reader reads Markdown, with the quotation marks of each language. It is safe for concurrent use.
+type Reader struct {
 	byLang   map[string]goldmark.Markdown
 	patience time.Duration
 }
 
-func newMarkdown() *markdown {
-	m := &markdown{map[string]goldmark.Markdown{}, maxParsing}
+// New returns a Reader.
+func New() *Reader {
+	m := &Reader{map[string]goldmark.Markdown{}, maxParsing}
 	for _, w := range words.All() {
 		q := strings.Fields(w.Say("press.quotes"))
 		m.byLang[w.Lang()] = goldmark.New(
@@ -59,7 +62,7 @@ type tree struct {
 	by     goldmark.Markdown
 }
 
-func (m *markdown) parse(source, lang string) (t tree, err error) {
+func (m *Reader) parse(source, lang string) (t tree, err error) {
 	if costly(source) {
 		return t, errCostly
 	}
@@ -68,7 +71,7 @@ func (m *markdown) parse(source, lang string) (t tree, err error) {
 			err = errCostly
 		}
 	}()
-	t = tree{source: []byte(source), by: m.byLang[wordsOf(lang).Lang()]}
+	t = tree{source: []byte(source), by: m.byLang[WordsOf(lang).Lang()]}
 	t.root = t.by.Parser().Parse(text.NewReader(t.source), parser.WithContext(&watch{Context: parser.NewContext(), end: time.Now().Add(m.patience)}))
 	return t, nil
 }

@@ -1,4 +1,4 @@
-package press
+package markdown
 
 import (
 	"regexp"
@@ -124,8 +124,11 @@ func (m matter) date(name string) time.Time {
 	return time.Time{}
 }
 
-// titleOfName makes a title of the name of a file or folder, without a date or a number for its place.
-func titleOfName(name string) string {
+// DateOfName returns the day with which the name of a file or folder begins, else zero.
+func DateOfName(name string) time.Time { return matter(nil).date(name) }
+
+// TitleOfName makes a title of the name of a file or folder, without a date or a number for its place.
+func TitleOfName(name string) string {
 	rest := strings.TrimPrefix(name, dated.FindString(name))
 	if number := strings.TrimLeft(rest, "0123456789"); len(rest)-len(number) <= 2 && strings.HasPrefix(number, "-") {
 		rest = number
@@ -154,8 +157,8 @@ func guessLang(text string) (lang string) {
 	return lang
 }
 
-// wordsOf returns the words for a page in a language: English when it is none of ours.
-func wordsOf(lang string) *words.Words {
+// WordsOf returns the words for a page in a language: English when it is none of ours.
+func WordsOf(lang string) *words.Words {
 	code, _, _ := strings.Cut(lang, "-")
 	if w := words.Named(code); w != nil {
 		return w

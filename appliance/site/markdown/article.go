@@ -1,10 +1,9 @@
-package press
+package markdown
 
 import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"html"
 	"net/url"
@@ -18,66 +17,47 @@ import (
 	extast "github.com/yuin/goldmark/extension/ast"
 	goldhtml "github.com/yuin/goldmark/renderer/html"
 	"github.com/yuin/goldmark/util"
+
+	"redhen/appliance/kind"
 )
 
-const (
-	maxLead      = 240 // letters of a first paragraph that is set as a lead
-	longHeadline = 28  // letters above which a headline is set smaller
-	longWord     = 13
-)
+const maxLead = 240 // letters of a first paragraph that is set as a lead
 
-// article is a Markdown text as HTML.
-type article struct {
-	// before is what stands above the headline, head what belongs to it: a lead, buttons.
-	before, headline, head, rest string
-	// picture is the address of the first one that messengers show.
-	picture string
-	// typed says that it is past the limits, and rest is the text as it was typed.
-	typed bool
+// Article is a Markdown text as HTML.
+type Article struct {
+	// Before is what stands above the Headline, Head what belongs to it: a lead, buttons.
+	Before, Headline, Head, Rest string
+	// Picture is the address of the first one that messengers show.
+	Picture string
+	// Typed says that it is past the limits, and Rest is the text as it was typed.
+	Typed bool
 }
 
-func (a *article) size() int {
-	return len(a.before) + len(a.headline) + len(a.head) + len(a.rest) + len(a.picture)
+// Size is what it takes in memory, in bytes.
+func (a *Article) Size() int {
+	return len(a.Before) + len(a.Headline) + len(a.Head) + len(a.Rest) + len(a.Picture)
 }
 
-// article returns a Markdown file as HTML whose links begin with top.
-func (e *edition) article(ctx context.Context, n entry, top, lang string) (*article, error) {
-	k, turn := key{what: "article " + lang, of: n.tag, at: top + "\x00" + n.path}, places(nil)
-	if n.bytes > maxKept {
-		turn = e.reading
-	}
-	return fromFile(ctx, e, k, turn, func() (*article, error) {
-		source, err := e.readText(ctx, n, maxMarkdown)
-		if err == nil {
-			err = e.parsing.take(ctx)
-		}
-		if err != nil {
-			return nil, err
-		}
-		defer e.parsing.leave()
-		return e.markdown.article(source, lang, links{top: top, from: n.path}), nil
-	})
-}
-
-func (m *markdown) article(source, lang string, l links) *article {
+// Article lays a text out. Nothing in it becomes an element or a script of its own.
+func (m *Reader) Article(source, lang string, l Links) *Article {
 	_, source = cutMatter(source)
 	if t, err := m.parse(source, lang); err == nil {
-		s := setter{tree: t, links: l, ids: map[string]int{}}
+		s := setter{tree: t, Links: l, ids: map[string]int{}}
 		if a := s.set(); !s.out.full {
 			return a
 		}
 	}
-	return &article{typed: true, rest: `<pre class="typed">` + html.EscapeString(source) + "</pre>\n"}
+	return &Article{Typed: true, Rest: `<pre class="typed">` + html.EscapeString(source) + "</pre>\n"}
 }
 
-// links leads the links of a text to their place under any address of the site.
-type links struct {
-	// top is that of the site, with a slash at its end; from is the path of the text.
-	top, from string
+// Links leads the links of a text to their place under any address of the site.
+type Links struct {
+	// Top is that of the site, with a slash at its end; From is the path of the text.
+	Top, From string
 }
 
 // to returns where a destination leads, ready for an attribute but for HTML's escapes; empty if it would run a script.
-func (l links) to(destination []byte) string {
+func (l Links) to(destination []byte) string {
 	to := string(util.URLEscape(destination, true))
 	u, err := url.Parse(to)
 	switch {
@@ -88,14 +68,14 @@ func (l links) to(destination []byte) string {
 	case strings.HasPrefix(u.Path, "www."):
 		return "https://" + to
 	}
-	return l.top + strings.TrimLeft((&url.URL{Path: l.from}).ResolveReference(u).String(), "/")
+	return l.Top + strings.TrimLeft((&url.URL{Path: l.From}).ResolveReference(u).String(), "/")
 }
 
 // setter sets a tree as a page: it sees leads, pictures, galleries and buttons in plain Markdown.
 type setter struct {
 	tree
-	links
-	article
+	Links
+	Article
 	out      bounded
 	w        *bufio.Writer
 	ids      map[string]int
@@ -117,19 +97,19 @@ func (b *bounded) Write(p []byte) (int, error) {
 	return b.buf.Write(p)
 }
 
-func (s *setter) set() *article {
+func (s *setter) set() *Article {
 	if s.w = bufio.NewWriter(&s.out); !s.tidy() {
 		return nil
 	}
 	n := s.root.FirstChild()
 	if h := s.tree.headline(); h != nil {
-		s.before = s.part(func() { s.blocks(n, h) })
-		s.article.headline = s.part(func() { s.inside(h) })
+		s.Before = s.part(func() { s.blocks(n, h) })
+		s.Headline = s.part(func() { s.inside(h) })
 		n = h.NextSibling()
-		s.head = s.part(func() { n = s.underHeadline(n) })
+		s.Head = s.part(func() { n = s.underHeadline(n) })
 	}
-	s.rest = s.part(func() { s.blocks(n, nil) })
-	a := s.article // without the tree
+	s.Rest = s.part(func() { s.blocks(n, nil) })
+	a := s.Article // without the tree
 	return &a
 }
 
@@ -313,14 +293,14 @@ func (s *setter) tidyPicture(n *ast.Image) {
 	}
 	switch mediaOfLink(n.Destination) {
 	case "image/jpeg", "image/png", "image/webp", "image/gif":
-		s.picture = cmp.Or(s.picture, string(n.Destination))
+		s.Picture = cmp.Or(s.Picture, string(n.Destination))
 	}
 }
 
 func mediaOfLink(destination []byte) string {
 	name, _, _ := strings.Cut(string(destination), "?")
-	media, _ := mediaOfName(path.Base(name))
-	return media
+	k, _ := kind.OfName(path.Base(name))
+	return k.Media
 }
 
 // id returns the name by which links lead to a headline: "Opening hours" gives opening-hours.

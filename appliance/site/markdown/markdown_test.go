@@ -1,0 +1,94 @@
+package markdown
+
+import (
+	"fmt"
+	"html"
+	"regexp"
+	"strings"
+	"testing"
+
+	markup "golang.org/x/net/html"
+)
+
+func TestPlainMarkdownIsLaidOut(t *testing.T) {
+	m := New()
+	for _, c := range []struct{ lang, text, want string }{
+		{"en", "# Hens\nA lead\n\n[Go](a.md)\n\n[Call](tel:1)\n\nText", `Hens<p class="lead">A lead</p><p class="buttons" data-paper="Call: 1"><a href="/~s/in/a.md" class="button">Go</a><a href="tel:1" class="button">Call</a></p><p>Text</p>`},
+		{"en", "one\ntwo<br>three", "<p>one<br>two<br>three</p>"},
+		{"en", `"It's" -- so...`, "<p>“It&rsquo;s” &ndash; so&hellip;</p>"},
+		{"de-AT", `"So"`, "<p>„So“</p>"},
+		{"", `![Hen](/a.jpg "Our <hen>")`, `<figure><img src="/~s/a.jpg" alt="Hen" title="Our &lt;hen&gt;"><figcaption>Our &lt;hen&gt;</figcaption></figure>`},
+		{"", "![](a.jpg)\n\n![](<b c.jpg>)", `<div class="gallery"><a href="/~s/in/a.jpg"><img src="/~s/in/a.jpg" alt=""></a><a href="/~s/in/b%20c.jpg"><img src="/~s/in/b%20c.jpg" alt="" loading="lazy"></a></div>`},
+		{"", "![Song](a.mp3)", `<figure><audio controls preload="metadata" src="/~s/in/a.mp3" aria-label="Song"></audio></figure>`},
+		{"", "See [a](../../../login?x#y), [b](www.example.org), [c](#top)", `<p>See <a href="/~s/login?x#y">a</a>, <a href="https://www.example.org">b</a>, <a href="#top">c</a></p>`},
+		{"", "At www.example.org", `<p>At <a href="http://www.example.org">www.example.org</a></p>`},
+		{"", "- [x] eggs", `<ul><li class="task"><input checked="" disabled="" type="checkbox"> eggs</li></ul>`},
+		{"", "## Öl & Eier\n## Öl & Eier", `<h2 id="öl--eier">Öl &amp; Eier</h2><h2 id="öl--eier-1">Öl &amp; Eier</h2>`},
+		{"", "| | |\n|-|-|\n|a|b|", `<div class="table"><table class="pairs"><thead hidden=""><tr><th></th><th></th></tr></thead><tbody><tr><td>a</td><td>b</td></tr></tbody></table></div>`},
+		{"", "<script>x</script>\n\na <b onclick=x>b</b> [c](javascript:x) [d](java&#115;cript:x)", `<p>a b <a href="">c</a> <a href="">d</a></p>`},
+		{"", "---\nNote: no front matter\n\n---", "<hr><p>Note: no front matter</p><hr>"},
+	} {
+		a := m.Article(c.text, c.lang, Links{Top: "/~s/", From: "/in/page.md"})
+		if got := strings.ReplaceAll(a.Before+a.Headline+a.Head+a.Rest, "\n", ""); got != c.want {
+			t.Errorf("%q:\n got %s\nwant %s", c.text, got, c.want)
+		}
+	}
+}
+
+// tangles are texts that take parsers of Markdown long, or much memory, by how often their part is repeated.
+func tangles(n int) map[string]string {
+	r := strings.Repeat
+	return map[string]string{
+		"quotes": r(">", n), "lists": r("- ", n) + "a", "stars": r("*a ", n), "nested stars": r("*a **a ", n) + r(" a** a*", n), "mixed": r("*a_ ", n), "threes": "a**b" + r("c* ", n),
+		"brackets": r("[", n) + r("]", n), "links": r("[a](", n), "angles": r("[a](<b", n), "pictures": r("![[]()", n), "comments": "a" + r("<!--", n), "ticks": r("`a``", n), "mails": r("a@", n),
+		"cells": r("a|", n) + "\n" + r("-|", n) + "\n" + r("a\n", n), "references": "[a]: " + r("x", n) + "\n" + r("\n[a]\n", n), "definitions": r("[a]: b\n", n), "apostrophes": r("'a ", n),
+	}
+}
+
+func TestWhatAPageMayCost(t *testing.T) {
+	m := New()
+	for name, text := range tangles(40_000) {
+		if a := m.Article(text, "", Links{Top: "/", From: "/a.md"}); !a.Typed || !strings.Contains(a.Rest, html.EscapeString(text)) {
+			t.Errorf("%s: is laid out, or not whole", name)
+		}
+	}
+	for name, text := range map[string]string{
+		"a novel": strings.Repeat(strings.Repeat("It was a long day, and the hens were tired. ", 12)+"\"So *am* I,\" she said.\n\n", 1700),
+		"a list":  strings.Repeat("- [A song](song.pdf), *slowly*\n", 3000),
+		"a table": "|a|b|c|d|\n|-|-|-|-|\n" + strings.Repeat("| Eggs | 12 | **3.50** | [more](eggs) |\n", 1500),
+	} {
+		if len(text) > MaxBytes || costly(text) {
+			t.Errorf("%s of %d bytes is too much", name, len(text))
+		}
+	}
+	if m.patience = -1; !m.Article(strings.Repeat("*a* ", 100), "", Links{}).Typed {
+		t.Error("parsing goes on when its time is up")
+	}
+}
+
+// Rule: no text brings an element, an attribute or a script of its own into a page.
+func FuzzMarkdown(f *testing.F) {
+	for _, text := range tangles(3) {
+		f.Add(text)
+	}
+	f.Add("---\ntitle: \"a\ndate: 1.1.1\nlang: x\n---\n# <i>\n[a](tel:\"><x> \"t\")\n\n![\"<x>](\"x.mp4)\n<javascript:x>\n- [ ] a\n\n|a|\n|:-|\n```\"><x>\n")
+	m := New()
+	allowed := regexp.MustCompile(`^(p|a|br|hr|h[1-6]|em|strong|del|code|pre|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|figure|figcaption|img|video|audio|input)( (class|id|href|src|alt|title|loading|start|align|hidden|checked|disabled|type|controls|preload|aria-label|data-paper))*$`)
+	f.Fuzz(func(t *testing.T, text string) {
+		m.Summary(text, "a.md")
+		a := m.Article(text, "", Links{Top: "/", From: "/a.md"})
+		for z := markup.NewTokenizer(strings.NewReader(a.Before + a.Headline + a.Head + a.Rest)); z.Next() != markup.ErrorToken; {
+			if token := z.Token(); token.Type != markup.TextToken {
+				tag := token.Data
+				for _, attr := range token.Attr {
+					if tag += " " + attr.Key; attr.Key == "href" && strings.HasPrefix(strings.ToLower(attr.Val), "javascript:") {
+						tag += fmt.Sprintf("=%q", attr.Val)
+					}
+				}
+				if !allowed.MatchString(tag) {
+					t.Fatalf("%q gives <%s>", text, tag)
+				}
+			}
+		}
+	})
+}
