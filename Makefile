@@ -89,7 +89,7 @@ define simulate
 	@echo "simulation: $(1) seeds of each story, all promises kept"
 endef
 
-sim: build ## 201 seeded simulations, three planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
+sim: build ## 201 seeded simulations, four planted mistakes that must be caught, 20 power cuts; what fails prints how to run it again
 	$(call simulate,50)
 	@$(raftnodetest) -test.run '^TestRandom(Cards|Clocks|Refusals)$$' -seeds 13
 	@$(raftnodetest) -test.run '^TestRandom(Room|Partings|Marriages)$$' -seeds 4
