@@ -66,7 +66,7 @@ func (w *world) writeTwice(name string, at []*raftnodetest.Box, texts []string) 
 	return r
 }
 
-// recordsHold guards that each record is there once, with what two houses kept among its versions, and that the later change counts.
+// recordsHold guards that each record is there once, with all that was answered among its versions, and that the later change counts.
 func (w *world) recordsHold() {
 	s := w.standing()[0].Node.Space(w.space)
 	for _, r := range w.records {
@@ -82,8 +82,7 @@ func (w *world) recordsHold() {
 			texts = append(texts, string(v.Content.Inline))
 		}
 		for _, k := range r.answered {
-			// Of two changes on a branch the later may come home as one that goes on from the other, and replace it.
-			if (len(texts) == 0 || k.kept > 1 && !slices.Contains(texts, k.text)) && !w.excused(k) {
+			if !slices.Contains(texts, k.text) && !w.excused(k) {
 				w.Errorf("record %s has %q, and not %q, which %s kept in %d houses", r.name, texts, k.text, k.box, k.kept)
 			}
 		}

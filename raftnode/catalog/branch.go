@@ -330,12 +330,15 @@ func (b *branch) edits(e Entry, n NodeID, te Entry, after ...WriteID) []WriteID 
 }
 
 // version is the write that makes a version of a file again. The older ones of a record lose
-// against whatever is there, and so become older versions again.
+// against whatever is there, and so become older versions again; the newest does not go on from them,
+// or it would take their place.
 func (b *branch) version(e Entry, v Version, op Op) Write {
 	op.Kind, op.Content, op.ModTime, op.Record = Put, &v.Content, v.ModTime, e.Record != 0 && b.level >= 2
 	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, Accepted: e.Record, Op: op}
 	if op.Record && v.ID != e.Version {
 		w.Op.Base, w.Accepted = WriteID{}, longAgo
+	} else if op.Record && !b.theirs.Decided(op.Base) {
+		w.Op.Base = WriteID{}
 	}
 	return w
 }

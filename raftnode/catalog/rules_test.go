@@ -280,6 +280,28 @@ func TestOfTwoChangesOfARecordTheLaterCounts(t *testing.T) {
 	}
 }
 
+// Whether or not the others had the record, and in whichever order the branch had them.
+func TestChangesThatCrossedOnABranchBothComeHome(t *testing.T) {
+	for way := range 4 {
+		s := risen(t)
+		if way&1 == 0 {
+			s.done(ann, record("/r", "0")(s))
+		}
+		other := s.fork()
+		other.now += 1000
+		first := promised(other.write(ann, record("/r", "earlier")(other)))
+		other.now += 1000
+		second := promised(other.write(bob, record("/r", "later")(other)))
+		if other.now += 1000; way&2 == 0 {
+			first, second = second, first
+		}
+		other.apply(first)
+		other.apply(second)
+		s.comeHome(other)
+		s.wantVersions("/r", []string{"later 0 earlier", "later earlier"}[way&1])
+	}
+}
+
 func TestARecordKeepsOneVersionOfEachDay(t *testing.T) {
 	s := risen(t)
 	for i := range 9 {
