@@ -101,6 +101,10 @@ func (r records) aDomainHasOneSite() {
 	if s, err := r.AtDomain(domain); s.ID != other.ID {
 		r.Errorf("%s leads to %q (%v)", domain, s.Name, err)
 	}
+	r.is(r.End(r.Context(), r.ben, other.Name), nil)
+	if _, err := r.AtDomain(domain); err == nil || !r.Claims(domain) || r.Claims("eggs.example") {
+		r.Errorf("after its end: %v, claimed: %v", err, r.Claims(domain))
+	}
 }
 
 func (r records) aSiteOutlivesItsMakers() {

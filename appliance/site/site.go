@@ -112,6 +112,15 @@ func (s Sites) AtDomain(domain string) (Site, error) {
 	return s.find(func(v directory.View) (directory.Space, bool) { return v.SiteByDomain(domain) })
 }
 
+// Claims reports whether a domain is one of a site, also of an ended one.
+func (s Sites) Claims(domain string) (is bool) {
+	_ = s.Circle.Directory(func(v directory.View) error { // without a circle there is no site
+		_, is = v.SiteByDomain(domain)
+		return nil
+	})
+	return is
+}
+
 func (s Sites) find(in func(directory.View) (directory.Space, bool)) (site Site, err error) {
 	err = s.Circle.Directory(func(v directory.View) error {
 		sp, ok := in(v)

@@ -55,6 +55,8 @@ type Result struct {
 	Files int
 	Bytes int64
 	Front bool
+	// Drafted says that what was taken back is the draft.
+	Drafted bool
 	// Records is how many came back from an export.
 	Records int
 	// LeftOut are hidden files and folders, such as ".git", and Unveiled the photos and films that were left

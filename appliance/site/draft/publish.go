@@ -64,6 +64,44 @@ func (d Draft) Undo(ctx context.Context, mark string) (r Result, err error) {
 	return r, err
 }
 
+// TakeBack is Undo, and what was published becomes the draft again, unless there is one: its maker goes on with it.
+func (d Draft) TakeBack(ctx context.Context, mark string) (Result, error) {
+	r, err := d.Undo(ctx, mark)
+	if err != nil {
+		return r, err
+	}
+	r.Drafted, _ = d.redraft(site.Publishing(ctx)) // else another Undo has it
+	return r, nil
+}
+
+// redraft reports whether what the last Undo took away is the draft. What that had brought back itself is nobody's work.
+func (d Draft) redraft(ctx context.Context) (bool, error) {
+	public, err := d.read(ctx, site.Public)
+	last := stampOf(public.top)
+	if err != nil || !last.Undo {
+		return false, err
+	}
+	if next, err := d.fs.Stat(ctx, site.Next); !errors.Is(err, space.ErrNotFound) {
+		return err == nil && next.Node.String() == last.Before, err
+	}
+	undone, err := d.bringBack(ctx, last.Before)
+	if err != nil {
+		return false, err
+	}
+	defer d.clear(ctx, undone.top.Node, site.Public, site.Next)
+	if stampOf(undone.top).Undo {
+		return false, nil
+	}
+	if err := d.note(ctx, undone, public, false); err != nil {
+		return false, err
+	}
+	a, err := d.fs.Move(ctx, undone.path, site.Next, space.MoveOptions{})
+	if err != nil || a.Beside {
+		return false, err
+	}
+	return true, d.setProps(ctx, site.Next, map[string][]byte{site.ReplacedProp: nil})
+}
+
 // bringBack takes a folder out of the removed, to where nobody sees it.
 func (d Draft) bringBack(ctx context.Context, before string) (tree, error) {
 	node, _ := nodeOf(before)

@@ -69,6 +69,9 @@ func (k *knock) below(top string) string {
 // Path is where a site opens from any of the circle's pages: what a button leads to. Whoever is logged in is known there.
 func Path(name string) string { return Prefix + name + "/" }
 
+// KnownPath is Path, and a site for everybody learns who visits, too.
+func KnownPath(name string) string { return Path(name) + passed(askPass) }
+
 // DraftPath is where its makers look at the draft. That is in the sandbox, also where the site has a host name.
 func DraftPath(name string) string { return Path(name) + passed(draftPass) }
 

@@ -86,12 +86,13 @@ func (g *Gate) Before(doors http.Handler) http.Handler {
 	})
 }
 
-// strayed reports whether a browser opens a sub-name of the circle that is nobody's: that of a site which has ended, for one.
+// strayed reports whether a browser opens a sub-name of the circle that is nobody's, or a domain at which its site does not answer:
+// that has ended, for one.
 func (k *knock) strayed() bool {
 	if asks := k.asks(); asks != forPage && asks != forEither || k.cfg.Own(k.r.Host) {
 		return false
 	}
-	return slices.ContainsFunc(k.cfg.Names(), func(name string) bool { return strings.HasSuffix(k.host(), "."+name) })
+	return slices.ContainsFunc(k.cfg.Names(), func(name string) bool { return strings.HasSuffix(k.host(), "."+name) }) || k.cfg.Sites.Claims(k.host())
 }
 
 // knock is one request on its way to a site.

@@ -180,6 +180,7 @@ func (c *circle) cutOff() {
 	key, err := c.oak.Gate().MakeKey(c.t.Context(), c.ada, c.eggs)
 	c.must(err)
 	hers := opens(c.oak.LoggedIn("ada"), "/~eggs/").Path
+	time.Sleep(time.Second) // the other house hears of the link
 	c.oak.Burn()
 	time.Sleep(30 * time.Second)
 	nobody := c.mill.Browser()

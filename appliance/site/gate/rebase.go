@@ -18,6 +18,7 @@ type rebased struct {
 	http.ResponseWriter
 	base string
 	head bool
+	foot string // ends every page
 
 	status  int                         // zero until it is known
 	rewrite func([]byte, string) []byte // nil: bytes go straight out
@@ -40,7 +41,7 @@ func (w *rebased) WriteHeader(status int) {
 		h.Set("Content-Disposition", "attachment")
 	}
 	if status == http.StatusOK || status == http.StatusNotFound {
-		w.rewrite = map[string]func([]byte, string) []byte{"text/html": rebasePage, "text/css": rebaseStyle}[kind]
+		w.rewrite = map[string]func([]byte, string) []byte{"text/html": w.page, "text/css": rebaseStyle}[kind]
 	}
 	if w.rewrite != nil {
 		h.Del("Content-Length")
@@ -48,6 +49,10 @@ func (w *rebased) WriteHeader(status int) {
 	} else {
 		w.ResponseWriter.WriteHeader(status)
 	}
+}
+
+func (w *rebased) page(text []byte, base string) []byte {
+	return append(rebasePage(text, base), w.foot...)
 }
 
 // Write implements http.ResponseWriter.

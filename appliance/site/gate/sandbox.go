@@ -114,10 +114,10 @@ func (k *knock) admit() {
 	case k.admits(k.who) || k.opensBy(k.pass):
 		top := Path(k.site.Name)
 		v := site.Visit{Base: top + k.ownPass(), Draft: k.draft(), Ask: top + passed(askPass)}
-		if v.Draft {
-			v.Ask = DraftPath(k.site.Name)
-		}
 		w := &rebased{ResponseWriter: k.w, base: v.Base, head: k.r.Method == http.MethodHead}
+		if v.Draft {
+			v.Ask, w.foot = DraftPath(k.site.Name), k.draftNotice()
+		}
 		k.serve(w, v)
 		w.finish()
 	case k.who.Account != "":

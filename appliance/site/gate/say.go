@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"fmt"
+	"html"
 	"html/template"
 	"net/http"
 	"strings"
@@ -80,6 +82,17 @@ a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; backgrou
 {{else}}<main><p>{{.Text}}</p>{{if .Link}}<p><a href="{{.Link}}">{{.LinkText}}</a></p>{{end}}</main>{{end}}
 </html>
 `))
+
+// draftNotice lies over the pages of a draft, and leads back to where it is published. It is ASCII: a page may have any encoding.
+func (k *knock) draftNotice() string {
+	var text strings.Builder
+	for _, r := range k.words().Say("gate.draft") {
+		fmt.Fprintf(&text, "&#%d;", r)
+	}
+	return `<a href="` + html.EscapeString(origin(k.r)+"/site/"+k.site.Name) + `" target="_top" style="all: initial; position: fixed; z-index: 2147483647; ` +
+		`inset: auto 12px 12px; margin: auto; width: fit-content; padding: 12px 20px; border-radius: 24px; background: #b3301c; color: #fff; cursor: pointer; ` +
+		`font: 600 15px/1.35 system-ui, sans-serif; text-align: center; box-shadow: 0 2px 12px #0006; outline: revert">` + text.String() + "</a>\n"
+}
 
 func (k *knock) say(status int, s saying) {
 	s.Lang = k.words().Lang()

@@ -15,13 +15,15 @@ function share(draw) {
   function take(payload, sender, guest) {
     if (!Number.isSafeInteger(payload?.time)) return;
     for (const [name, value] of Object.entries(payload.set ?? {})) {
-      const change = { time: payload.time, value };
+      const change = { time: payload.time, value, guest };
       if (may(name, sender, guest) && later(change, known.get(name))) known.set(name, change);
     }
   }
 
   const shared = {
     get: (name) => known.get(name)?.value,
+    // signed returns who has set a name, as they call themselves. A guest may say any, so the page's word for them stands behind it.
+    signed: (name) => text(shared.get(name).name, 60) + (known.get(name).guest ? ` (${$("main").dataset.guest})` : ""),
     // all returns the names that begin in some way, each with its value, in the order of their "since".
     all: (beginning) => [...known].filter(([name, { value }]) => value && name.startsWith(beginning))
       .map(([name, { value }]) => [name, value])

@@ -39,19 +39,19 @@ func (q *inside) nameless() *nameless {
 // address is one of a site, and where it opens.
 type address struct {
 	Where, URL string
-	only       string // this house, if it opens nowhere else
+	hint       string // where it opens, unless that is everywhere
 }
 
 // addresses returns those that a maker hands on, the best first: with the link's key while the site is for who has that.
 func (q *inside) addresses() (list []address) {
 	doors, house, key := q.Doors(q.Request), q.ThisBox().House, q.key()
-	for _, a := range q.Gate.Addresses(q.R, q.site, doors.World, doors.Here, doors.Houses) {
-		one := address{q.Say("door.house", "house", house), a.With(key), house}
+	for _, a := range q.Gate.Addresses(q.R, q.site, doors.World, doors.Houses, doors.Here) {
+		one := address{q.Say("door.house", "house", house), a.With(key), q.Say("sites.only", "house", house)}
 		switch {
 		case strings.HasPrefix(a.URL, "https:"):
-			one.Where, one.only = q.Say("door.world"), ""
+			one.Where, one.hint = q.Say("door.world"), ""
 		case doors.Houses != "" && strings.HasPrefix(a.URL, doors.Houses+"/"):
-			one.Where, one.only = q.Say("sites.door.houses"), ""
+			one.Where, one.hint = q.Say("sites.door.houses"), q.Say("sites.houses")
 		}
 		list = append(list, one)
 	}
@@ -83,6 +83,7 @@ type whoBody struct {
 	Nameless     *nameless
 	ByLink       bool
 	Link, LinkID string
+	Hint         string
 	QR           template.HTML
 }
 
@@ -97,8 +98,8 @@ func (q *inside) whoPage() error {
 		b.Audiences = append(b.Audiences, choice{a.value, q.Say(a.head), q.Say(a.text), directory.Audience(i) == q.site.Audience})
 	}
 	if q.key() != "" {
-		b.Link = q.addresses()[0].URL
-		b.QR = qrOf(b.Link)
+		best := q.addresses()[0]
+		b.Link, b.Hint, b.QR = best.URL, best.hint, qrOf(best.URL)
 	}
 	return q.show("site-who", q.Say("show.who"), nil, b)
 }

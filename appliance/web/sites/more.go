@@ -124,7 +124,11 @@ func (q *inside) addDomain(f *page.Form) error {
 		f.Wrong("domain", "sites.domain.many", "most", directory.MaxDomains)
 	default:
 		here := q.home() + "/more"
-		return q.done(err, here, here, page.Note{Text: q.Say("sites.domain.added", "domain", hosts.Shown(name))})
+		n := page.Note{Text: q.Say("sites.domain.added", "domain", hosts.Shown(name))}
+		if _, do := q.Hosts.State(name).Say(q.Words, q.Now()); do != "" {
+			n.Lines = []string{do}
+		}
+		return q.done(err, here, here, n)
 	}
 	return q.showMore(f)
 }

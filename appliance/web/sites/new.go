@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/web/files"
 	"redhen/appliance/web/page"
 	"redhen/provision/alphabet"
+	"redhen/raftnode/catalog"
 )
 
 // newBody asks what a site begins with.
@@ -28,6 +29,7 @@ type newBody struct {
 
 	Folder, FolderName string           // of the person's own, which the site is to be a copy of
 	Made               []files.SiteLink // of that folder already
+	Pageless           bool             // it has no page
 }
 
 func (q *request) newPage() error {
@@ -46,11 +48,20 @@ func (q *request) showNew(f *page.Form) error {
 			return err
 		}
 		title, b.Folder, b.FolderName, b.Made = q.Say("sites.folder"), dir.Path, alphabet.Shown(dir.Name), q.madeOf(own, dir)
+		b.Pageless = pageless(q.R.Context(), own, dir)
 		if _, typed := f.Values["title"]; !typed {
 			f.Values["title"] = joint.FitTitle(dir.Name)
 		}
 	}
 	return q.Show("site-new", page.Page{Title: title, Tab: "files", Form: f, Body: b, Style: style})
+}
+
+// pageless reports whether a folder is known to have no page.
+func pageless(ctx context.Context, own *space.FS, dir space.Info) bool {
+	for range own.Find(ctx, dir.Path, catalog.Query{Endings: []string{".md", ".markdown", ".html", ".htm"}}) {
+		return false
+	}
+	return true
 }
 
 // starterPicture sends the picture that a starter has on its first page.

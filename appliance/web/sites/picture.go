@@ -7,6 +7,7 @@ import (
 	"io"
 	"mime/multipart"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -48,8 +49,11 @@ func (q *request) shrink(part *multipart.Part) (picture, error) {
 	return picture{fmt.Sprintf("%s/%x.jpg", picturesIn, sum[:6]), bytes.NewReader(jpeg)}, err
 }
 
-// into returns the text of a page with the picture in it, below a line that counts from 1. For any
-// other number it comes at the end, which in HTML is that of the body.
+// painted is a line of a starter that stands in for a picture.
+var painted = regexp.MustCompile(`^!\[[^]]*]\(picture(-\d)?\.svg\)\s*$`)
+
+// into returns the text of a page with the picture in it, below a line that counts from 1. For any other number, and
+// for the last, it takes the place of a starter's picture, or comes at the end, which in HTML is that of the body.
 func (p picture) into(text, file string, line int, alt string) string {
 	from := strings.Repeat("../", strings.Count(file, "/")) + p.file
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
@@ -63,7 +67,11 @@ func (p picture) into(text, file string, line int, alt string) string {
 			}
 		}
 	}
-	if line < 1 || line > end {
+	if line < 1 || line >= end {
+		if i := slices.IndexFunc(lines, painted.MatchString); i >= 0 {
+			lines[i] = mark
+			return strings.Join(lines, "\n") + "\n"
+		}
 		line = end
 	}
 	added := []string{mark}

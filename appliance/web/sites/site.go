@@ -19,7 +19,7 @@ const patience = 6 * time.Second
 type siteBody struct {
 	about
 	Seen, Off, Away string // by whom; at which boxes it is off; why its files cannot be read
-	Address, Only   string // the best one, and the house where alone it opens
+	Address, Hint   string // the best one, and where it opens
 	QR              template.HTML
 	Others          []address
 	Kept            string
@@ -70,7 +70,7 @@ func (q *inside) sitePage() error {
 		q.tellState(ctx, state, &b)
 	}
 	all := q.addresses()
-	b.Address, b.Only = all[0].URL, all[0].only
+	b.Address, b.Hint = all[0].URL, all[0].hint
 	if len(all) > 1 {
 		b.Others = all
 	}
@@ -82,7 +82,10 @@ func (q *inside) sitePage() error {
 func (q *inside) tellState(ctx context.Context, state draft.State, b *siteBody) {
 	b.Differs, b.Undone, b.Look, b.Edit = state.Differs, state.Undone, gate.DraftPath(q.site.Name), q.editFront(ctx)
 	b.App = q.isApp(ctx)
-	if state.CanUndo && !state.WasEmpty {
+	if b.App {
+		b.Open, b.Edit = gate.KnownPath(q.site.Name), "" // what it shows is entered in it
+	}
+	if state.CanUndo && !state.WasEmpty && !(state.Undone && state.Differs) { // then it is "Publish" that goes forth again
 		b.Undo = state.Mark
 	}
 	if !state.Published.IsZero() {
@@ -127,7 +130,10 @@ func (q *inside) step() error {
 	case "again":
 		return q.published(q.copyAgain())
 	case "undo":
-		r, err := q.draft.Undo(ctx, f.Get("seen"))
+		r, err := q.draft.TakeBack(ctx, f.Get("seen"))
+		if r.Drafted {
+			return q.done(err, home, home, q.told("sites.undone.draft", r))
+		}
 		return q.done(err, home, home, q.undoable(q.told("sites.undone", r), "sites.redo"))
 	case "discard":
 		return q.done(q.draft.Discard(ctx), home, home, page.Note{Text: q.Say("sites.discarded"), Lines: []string{q.Say("sites.discarded.where")}})

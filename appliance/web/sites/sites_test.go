@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/preview"
 	"redhen/appliance/preview/heif/heiftest"
 	"redhen/appliance/space"
+	"redhen/provision/ident"
 )
 
 // TestASiteFromBeginningToEnd has many rules in one world, for whole boxes are dear. Each step begins where the last has ended.
@@ -91,20 +92,41 @@ func (p person) writes(at, text string, more ...string) answer {
 
 func aDraftIsPublishedAndUndone(c circle) {
 	c.ada.writes(front, c.ada.get(front).typed()).lacks("visitors do not see yet")
-	c.ada.writes(front, "# Eggs\r\n\r\nbrown", "what", "look").has("brown")
+	c.ada.writes(front, "# Eggs\r\n\r\nbrown", "what", "look").has("brown", "Only the draft.")
 	c.ada.get(eggs).has("visitors do not see yet")
 	c.bert.get(seen).lacks("brown")
 	c.ada.post(eggs, "what", "publish")
 	mark := c.ada.post(eggs, "what", "publish").has("It is published.").field("seen")
 	c.heard()
-	c.bert.get(seen).has("brown")
+	c.bert.get(seen).has("brown").lacks("/site/")
+	if gone, _, err := c.files("eggs-b-more-b").Removed(c.t.Context(), "", 10); len(gone) > 0 || err != nil {
+		c.t.Errorf("among the removed: %+v, %v", gone, err)
+	}
 	for range 2 {
-		c.ada.post(eggs, "what", "undo", "seen", mark).has("the version before")
+		c.ada.post(eggs, "what", "undo", "seen", mark).has("the version before", "is the draft now").lacks(`value="undo"`)
 		c.ada.get(seen).lacks("brown")
 	}
+	c.ada.writes(front, c.ada.get(front).typed()+" and speckled")
+	mark = c.ada.post(eggs, "what", "publish").field("seen")
+	c.ada.get(seen).has("brown and speckled")
+	c.ada.post(eggs, "what", "undo", "seen", mark)
+	mark = c.ada.post(eggs, "what", "discard").field("seen")
+	mark = c.ada.post(eggs, "what", "undo", "seen", mark).lacks("visitors do not see yet").field("seen")
+	c.ada.get(seen).has("speckled")
+	c.ada.post(eggs, "what", "undo", "seen", mark).lacks("visitors do not see yet")
 	c.ada.writes(front, "white")
 	c.ada.post(eggs, "what", "discard").has("The draft is discarded.")
 	c.ada.get(front).lacks("white")
+}
+
+// files are those of a site of Ada's.
+func (c circle) files(name string) *space.FS {
+	c.t.Helper()
+	fs, err := c.ada.At.Sites().View(ident.AccountID(c.ada.id), name)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return fs
 }
 
 func nothingTypedIsLost(c circle) {
@@ -146,6 +168,9 @@ func aPictureLosesItsPlace(c circle) {
 	small := []byte(c.ada.get("/get/eggs-b-more-b/next/" + file).Body)
 	if size, err := jpeg.DecodeConfig(bytes.NewReader(small)); err != nil || size.Height != 1600 || bytes.Contains(small, []byte("Exif")) {
 		c.t.Errorf("the picture is %d by %d, or has what the camera noted: %v", size.Width, size.Height, err)
+	}
+	if got := c.ada.writes(front, "![Painted](picture.svg)\n\nbelow", "picture=IMG_1.jpg", photo).typed(); got != "![A picture]("+file+")\n\nbelow\n" {
+		c.t.Errorf("the starter's picture stays: %q", got)
 	}
 	if preview.Can("a.heic", 1) { // a build may leave that out
 		c.ada.writes(front, "", "picture=IMG_2.HEIC", string(heiftest.Still{Width: 128, Height: 96}.Bytes())).has("The picture is in")
@@ -211,7 +236,9 @@ func aFolderStaysPrivate(c circle) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	c.ada.get("/sites/new?folder=/Shop").has("This folder has no pages")
 	c.ada.At.Write("ada", "/Shop/index.md", []byte("open"))
+	c.ada.get("/sites/new?folder=/Shop").lacks("no pages")
 	ask := c.ada.get("/files/ada").find(`href="(/sites/new\?folder=[^"]*)"`)
 	c.ada.post("/sites/new", "key", c.ada.get(ask).field("key"), "title", "Shop", "folder", "/Shop").has("a copy of your folder “Shop”")
 	c.ada.At.Write("ada", "/Shop/index.md", []byte("closed"))

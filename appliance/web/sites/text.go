@@ -25,6 +25,8 @@ var errNoText = errors.New("no text, or too long")
 type text struct {
 	text string
 	tag  string // its ETag; empty when it is not there
+	// published says that there is no draft yet.
+	published bool
 }
 
 // base stands for the text. An ETag would not do: a file gets another when a draft is begun.
@@ -60,7 +62,7 @@ func (q *inside) read(file string) (text, error) {
 	if err != nil {
 		return text{}, err
 	}
-	t := text{plain(coding.Of(b).Read(b)), f.Info().ETag()}
+	t := text{plain(coding.Of(b).Read(b)), f.Info().ETag(), top == site.Public}
 	if len(b) > maxText || strings.Contains(t.text, "\x00") {
 		return text{}, errNoText
 	}
@@ -84,6 +86,11 @@ func (q *inside) write(file, typed, base string) (space.Answer, error) {
 			return space.Answer{}, nil
 		case now.tag != "" && now.base() != base:
 			return space.Answer{}, &clash{now}
+		case now.published: // its copy has another ETag, and what is refused would lie among the removed
+			if err := q.draft.Begin(q.R.Context()); err != nil {
+				return space.Answer{}, err
+			}
+			continue
 		}
 		opt := space.PutOptions{IfNoneMatch: []string{"*"}}
 		if now.tag != "" {

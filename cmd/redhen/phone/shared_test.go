@@ -249,7 +249,7 @@ func TestTheStartersThatAreApps(t *testing.T) {
 	guest.givesName("Gustav")
 	value[bool](guest, `webxdc.sendUpdate({payload: {time: 2e12, set: {"circle/choice/spam": {text: "Spam"}}}}), true`)
 	guest.ticks("Erst nach")
-	anna.sees("2 Leute haben geantwortet", "Anna, Gustav")
+	anna.sees("2 Leute haben geantwortet", "Anna, Gustav (Gast)")
 	anna.awaits("[...document.querySelectorAll('.tag')].map((e) => e.innerText)", "2,1,1")
 	look("poll")
 
@@ -264,7 +264,7 @@ func TestTheStartersThatAreApps(t *testing.T) {
 	anna.tap("Ja")
 	value[bool](anna, `Object.assign($("select"), {value: 2}).dispatchEvent(new Event("change"))`)
 	guest.sees("3 Leute kommen", "Anna + 2")
-	anna.sees("Gustav")
+	anna.sees("Gustav (Gast)")
 	look("event")
 	anna.open("about:blank")
 	guest.open("about:blank")

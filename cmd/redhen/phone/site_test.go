@@ -170,7 +170,9 @@ func (p *phone) addsAPicture(own, other *house) {
 	p.tap("Look")
 	p.sees("This is Henrietta.")
 	p.comesTo("the picture shows", `document.querySelector("img[src*=pictures]")?.naturalWidth`)
-	p.open(own.URL() + sitePage)
+	p.look("site-look")
+	p.tap("Only the draft.")
+	p.sees("visitors do not see yet")
 	p.look("site-draft")
 	p.publishesAndUndoes(other, "This is Henrietta.")
 }

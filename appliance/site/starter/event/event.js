@@ -51,8 +51,8 @@ function draw() {
 
   const all = shared.all("own/answer/");
   const answers = buttons.flatMap((button) => all.filter(([, a]) => a.answer === button.value));
-  fill($("#answers"), answers, (li, _, a) => {
-    $(".grow", li).textContent = text(a.name, 60) + (others(a) ? ` + ${others(a)}` : "");
+  fill($("#answers"), answers, (li, name, a) => {
+    $(".grow", li).textContent = shared.signed(name) + (others(a) ? ` + ${others(a)}` : "");
     Object.assign($(".tag", li), { className: `tag ${a.answer}`, textContent: buttons.find((b) => b.value === a.answer).textContent });
   });
   say($("#count"), answers.reduce((n, [, a]) => n + (a.answer === "yes") + others(a), 0));

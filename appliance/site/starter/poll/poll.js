@@ -15,7 +15,7 @@ async function vote(choice, yes) {
 }
 
 // votesFor returns names by addresses.
-const votesFor = (choice) => new Map(shared.all(`own/${choice}/`).map(([name, v]) => [name.split("/").pop(), text(v.name, 60)]));
+const votesFor = (choice) => new Map(shared.all(`own/${choice}/`).map(([name]) => [name.split("/").pop(), shared.signed(name)]));
 
 function draw() {
   const choices = shared.all("circle/choice/").map(([name, choice]) => [name, { text: text(choice.text), votes: votesFor(name) }]);
