@@ -89,9 +89,9 @@ func (k *knock) draftNotice() string {
 	for _, r := range k.words().Say("gate.draft") {
 		fmt.Fprintf(&text, "&#%d;", r)
 	}
-	return `<a href="` + html.EscapeString(origin(k.r)+"/site/"+k.site.Name) + `" target="_top" style="all: initial; position: fixed; z-index: 2147483647; ` +
+	return `<aside style="all: initial"><a href="` + html.EscapeString(origin(k.r)+"/site/"+k.site.Name) + `" target="_top" style="all: initial; position: fixed; z-index: 2147483647; ` +
 		`inset: auto 12px 12px; margin: auto; width: fit-content; padding: 12px 20px; border-radius: 24px; background: #b3301c; color: #fff; cursor: pointer; ` +
-		`font: 600 15px/1.35 system-ui, sans-serif; text-align: center; box-shadow: 0 2px 12px #0006; outline: revert">` + text.String() + "</a>\n"
+		`font: 600 15px/1.35 system-ui, sans-serif; text-align: center; box-shadow: 0 2px 12px #0006; outline: revert">` + text.String() + "</a></aside>\n"
 }
 
 func (k *knock) say(status int, s saying) {

@@ -171,7 +171,7 @@ func (p *phone) addsAPicture(own, other *house) {
 	p.sees("This is Henrietta.")
 	p.comesTo("the picture shows", `document.querySelector("img[src*=pictures]")?.naturalWidth`)
 	p.look("site-look")
-	p.tap("Only the draft.")
+	p.do("tap “Only the draft”", chromedp.Click("aside a"))
 	p.sees("visitors do not see yet")
 	p.look("site-draft")
 	p.publishesAndUndoes(other, "This is Henrietta.")
