@@ -65,12 +65,12 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-WHOLE   := cmd/redhen $(addprefix appliance/,album link torch web/albums)
+WHOLE   := cmd/redhen $(addprefix appliance/,album link torch web/albums web/sites)
 LONG    := ReadersSeeWhatWaits|ALineThatComesAndGoes|OnlyGarbageGoes|WhatWaitsIsNoGarbage|WhatAnOldCardPartedComesHome|AnIdleCircleSendsOnlyBeats
 LONG    := $(LONG)|NothingGoesMeanwhile|ComingHomeOutlivesAPowerCut|NoAbsurdValueIsAFaultOfTheBox|AReleaseGoesFromFriendToFriend
 # Tests that read the source.
 READING := LayersGoOneWay|RoomsGoOneWay|TheNodeStaysLight|NoWastebasketPackages|EveryPackageSaysWhatItIsOnce|WhatIsNamedExists
-UNRACED := appliance/appliancetest $(WHOLE) appliance/veil provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
+UNRACED := appliance/appliancetest $(WHOLE) appliance/veil appliance/words provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
 BOTH    := raftnode appliance appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
