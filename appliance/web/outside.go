@@ -65,5 +65,9 @@ func (q *request) visitorsGot() (share, rests string) {
 	if m.Spent() {
 		return "", q.Say("line.rests", "limit", q.Words.Bytes(m.Limit), "until", q.Words.When(m.Until, q.Now()))
 	}
-	return q.Say("line.share", "limit", q.Words.Bytes(m.Limit), "sent", q.Words.Bytes(m.Sent)), ""
+	said := q.Say("line.share", "limit", q.Words.Bytes(m.Limit))
+	if m.Sent > 0 {
+		said += " " + q.Say("line.used", "sent", q.Words.Bytes(m.Sent))
+	}
+	return said, ""
 }
