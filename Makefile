@@ -67,16 +67,17 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
 WHOLE   := cmd/redhen $(addprefix appliance/,album link torch web/albums web/sites)
 LONG    := ReadersSeeWhatWaits|ALineThatComesAndGoes|OnlyGarbageGoes|WhatWaitsIsNoGarbage|WhatAnOldCardPartedComesHome|AnIdleCircleSendsOnlyBeats
-LONG    := $(LONG)|NothingGoesMeanwhile|ComingHomeOutlivesAPowerCut|NoAbsurdValueIsAFaultOfTheBox|AReleaseGoesFromFriendToFriend
-# Tests that read the source.
-READING := LayersGoOneWay|RoomsGoOneWay|TheNodeStaysLight|NoWastebasketPackages|EveryPackageSaysWhatItIsOnce|WhatIsNamedExists
+LONG    := $(LONG)|NothingGoesMeanwhile|ComingHomeOutlivesAPowerCut
+# Tests of appliance that read the source, or ask one thing after the other.
+READING := NoAbsurdValueIsAFaultOfTheBox|LayersGoOneWay|RoomsGoOneWay|TheNodeStaysLight|NoWastebasketPackages|EveryPackageSaysWhatItIsOnce|WhatIsNamedExists
 UNRACED := appliance/appliancetest $(WHOLE) appliance/veil appliance/words provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
-BOTH    := raftnode appliance appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
+BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
 	@mkdir -p $(OUT)
 	@$(call again,./raftnode $$($(GO) list $(PKGS) | grep -v $(foreach p,raftnode $(CLIENTS) $(UNRACED),-e '/$(p)$$') | paste -sd' '),-race -cpu 1 -short -skip '^Test(Random.*|$(LONG)|$(READING))$$' -timeout 15m,CGO_ENABLED=1)
 	@$(call again,$(addprefix ./,$(UNRACED) $(BOTH)),-skip '^TestRandom|^TestPowerCuts$$' -timeout 10m,GOGC=400)
+	$(GO) test -count=1 -vet=off -run '^Test($(READING))$$' ./appliance
 
 # Whole circles from random seeds: three houses and more, and two that give each other up;
 # 25 seeds of a story at a time, in memory where there is room for it (GOGC takes a tenth of the time).
@@ -189,7 +190,7 @@ smoke: ## the image for PCs starts in QEMU as a gift: it joins by itself, is tak
 
 raced: ## what make unit runs plain for want of time, under the race detector
 	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m $(addprefix ./,$(WHOLE))
-	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m -run '^Test($(LONG))$$' ./raftnode ./appliance
+	CGO_ENABLED=1 $(GO) test -count=1 -race -cpu 1 -short -timeout 30m -run '^Test($(LONG))$$' ./raftnode
 
 night: test-vm raced bring damage clocks million apps e2e nat name ## what is too long for .ci/run; cards with settings of every length, too
 	$(GO) test -count=1 ./images/card/
