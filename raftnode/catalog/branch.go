@@ -267,16 +267,20 @@ func (b *branch) removed() {
 	}
 }
 
-// fresh returns the versions of a file of mine that theirs has not decided, the oldest
-// first, and the one before them.
-func (b *branch) fresh(e Entry) (list []Version, before WriteID) {
-	all := []Version{}
+// older returns the older versions of a file of mine, the oldest first.
+func (b *branch) older(e Entry) (all []Version) {
 	for k, v := range b.mine.Reader.Scan(versionsKey(e.Node), nil) {
 		var old Version
 		decode(k, v, &old)
 		all = append(all, old)
 	}
-	all = append(all, Version{ID: e.Version, Content: b.mine.content(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed})
+	return all
+}
+
+// fresh returns the versions of a file of mine that theirs has not decided, the oldest
+// first, and the one before them.
+func (b *branch) fresh(e Entry) (list []Version, before WriteID) {
+	all := append(b.older(e), Version{ID: e.Version, Content: b.mine.content(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed})
 	for _, v := range all {
 		switch {
 		case !b.theirs.Decided(v.ID):
@@ -337,7 +341,7 @@ func (b *branch) version(e Entry, v Version, op Op) Write {
 	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, Accepted: e.Record, Op: op}
 	if op.Record && v.ID != e.Version {
 		w.Op.Base, w.Accepted = WriteID{}, longAgo
-	} else if op.Record && !b.theirs.Decided(op.Base) {
+	} else if op.Record && slices.ContainsFunc(b.older(e), func(old Version) bool { return old.ID == op.Base }) {
 		w.Op.Base = WriteID{}
 	}
 	return w

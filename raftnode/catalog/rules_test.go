@@ -280,9 +280,9 @@ func TestOfTwoChangesOfARecordTheLaterCounts(t *testing.T) {
 	}
 }
 
-// Whether or not the others had the record, and in whichever order the branch had them.
+// Whether or not the others had the record, or one of the changes, and in whichever order the branch had them.
 func TestChangesThatCrossedOnABranchBothComeHome(t *testing.T) {
-	for way := range 4 {
+	for way := range 8 {
 		s := risen(t)
 		if way&1 == 0 {
 			s.done(ann, record("/r", "0")(s))
@@ -297,8 +297,14 @@ func TestChangesThatCrossedOnABranchBothComeHome(t *testing.T) {
 		}
 		other.apply(first)
 		other.apply(second)
+		if way&4 != 0 {
+			s.apply(first)
+		}
 		s.comeHome(other)
-		s.wantVersions("/r", []string{"later 0 earlier", "later earlier"}[way&1])
+		s.want("/r", "later")
+		if !slices.ContainsFunc(s.view().Versions(s.stat("/r").Node), func(v Version) bool { return string(v.Content.Inline) == "earlier" }) {
+			t.Errorf("way %d: the earlier change is gone", way)
+		}
 	}
 }
 
