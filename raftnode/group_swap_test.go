@@ -38,17 +38,23 @@ func withdraw(t *testing.T, ctx context.Context, b *raftnodetest.Box) {
 
 func wantCopies(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, copies int) {
 	t.Helper()
-	var want directory.Space
-	if err := b.Node.Directory(func(v directory.View) error {
-		want, _ = v.Space(space)
-		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
-	change := directory.PutSpace{Space: want, If: want.Version}
-	change.Space.Copies = copies
-	if out, err := b.Node.Command(ctx, directory.Command{PutSpace: &change}); err != nil || out.Code != directory.Done {
-		t.Fatalf("want %d copies: %v %v", copies, out.Code, err)
+	for tries := 1; ; tries++ { // its members may change in the same moment
+		var want directory.Space
+		if err := b.Node.Directory(func(v directory.View) error {
+			want, _ = v.Space(space)
+			return nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+		change := directory.PutSpace{Space: want, If: want.Version}
+		change.Space.Copies = copies
+		out, err := b.Node.Command(ctx, directory.Command{PutSpace: &change})
+		if err == nil && out.Code == directory.Done {
+			return
+		}
+		if err != nil || out.Code != directory.Changed || tries == 10 {
+			t.Fatalf("want %d copies: %v %v", copies, out.Code, err)
+		}
 	}
 }
 
