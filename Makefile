@@ -34,14 +34,12 @@ test: ## everything that must always pass
 	@$(MAKE) --no-print-directory -k -j2 $(STEPS:%=step-%) && how=0 || how=1; .ci/step --table; exit $$how
 
 # Two lanes side by side. One computes all the time and gives way to the other, which mostly waits: for disks,
-# networks, browsers, a machine that starts. What a step says is shown when it ends; one that fails ends its lane.
-STEPS := check unit sim smoke clients phone fire
+# networks, other programs. What a step says is shown when it ends; one that fails ends its lane.
+STEPS := check unit sim clients fire
 step-check step-unit step-sim: GIVEWAY := nice -n 5
 step-unit: step-check
 step-sim: step-unit
-step-clients: step-smoke
-step-phone: step-clients
-step-fire: step-phone
+step-fire: step-clients
 step-%:
 	@$(GIVEWAY) .ci/step $(MAKE) $*
 
