@@ -23,9 +23,6 @@ import (
 // Hosts returns the host names of the circle's sites.
 func (a *Appliance) Hosts() *hosts.Hosts { return a.public.hosts }
 
-// Line returns the share that visitors have of this house.
-func (a *Appliance) Line() *line.Line { return a.public.line }
-
 func (a *Appliance) newHosts() *hosts.Hosts {
 	p := &a.public
 	return hosts.New(hosts.Config{
@@ -35,13 +32,7 @@ func (a *Appliance) newHosts() *hosts.Hosts {
 }
 
 // hasSites reports whether the circle can have any: no box of it takes a session that a site could set.
-func (a *Appliance) hasSites() (can bool) {
-	_ = a.node.Directory(func(v directory.View) error { // without a circle it cannot
-		can = v.Level() >= joint.Level
-		return nil
-	})
-	return can
-}
+func (a *Appliance) hasSites() bool { return a.node.Level() >= joint.Level }
 
 // ownOrder is that for own domains, at the box that leads. After a theft their keys change once the circle's secret has.
 func (a *Appliance) ownOrder(ctx context.Context) (certs.Order, bool) {

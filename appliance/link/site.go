@@ -30,7 +30,10 @@ func (l *Links) OpensSite(ctx context.Context, text string, site ident.ShardID) 
 		})
 		return ok && !l.ends.has(key.hash())
 	}
-	if !opens() && !l.cfg.Node.Apart() {
+	if opens() {
+		return true
+	}
+	if !l.cfg.Node.Apart() {
 		l.company.renew(ctx) // it may have been made just now
 	}
 	return opens()

@@ -27,9 +27,11 @@ func basePath(draft space.Info) string { return site.Work + draft.Node.String() 
 func (d Draft) note(ctx context.Context, laid, public tree, copied bool) error {
 	b := base{}
 	for name := range public.files {
-		if b[name] = (pair{public.version(name)}); copied {
-			b[name] = pair{public.version(name), laid.version(name)}
+		versions := pair{public.version(name)}
+		if copied {
+			versions[1] = laid.version(name)
 		}
+		b[name] = versions
 	}
 	_, err := d.fs.Put(ctx, basePath(laid.top), bytes.NewReader(inJSON(b)), space.PutOptions{})
 	return err

@@ -35,8 +35,7 @@ func (h *Hosts) Clean(typed string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	all, _ := h.cfg.Sites.All() // then adding it fails, too
-	if there := domainsOf(all, circle); len(there) == MaxDomains && !slices.Contains(there, name) {
+	if h.leftOut(name, circle) {
 		return "", &Refusal{"hosts.typed.many", []any{"most", MaxDomains}}
 	}
 	return name, nil

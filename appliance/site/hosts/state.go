@@ -91,6 +91,7 @@ func (h *Hosts) State(domain string) State {
 	return s
 }
 
+// leftOut reports whether the circle has as many domains as are looked after, and this is none of them.
 func (h *Hosts) leftOut(domain, circle string) bool {
 	all, _ := h.cfg.Sites.All() // then nothing is known to be
 	there := domainsOf(all, circle)

@@ -17,7 +17,7 @@ type key struct {
 
 // sized is what can be kept.
 type sized interface {
-	// size is about how many bytes it holds on to.
+	// Size is about how many bytes it holds on to.
 	Size() int
 }
 
