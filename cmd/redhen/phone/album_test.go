@@ -20,19 +20,7 @@ func albumStory(t *testing.T, plain bool) {
 	if testing.Short() {
 		t.Skip("package web/albums tells it without a browser; make e2e with one")
 	}
-	dir := t.TempDir()
-	mill, oak := newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
-	anna, ben := newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)
-	for _, p := range []*phone{anna, ben} {
-		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
-			p.looked[page] = true // the first hour does
-		}
-		if plain {
-			p.withoutJS()
-		}
-	}
-	anna.claims(mill)
-	anna.pairs(ben, oak)
+	anna, ben, mill, oak := annaAndBen(t, plain)
 	anna.open(mill.URL() + "/photos")
 	pictures := paintPosters(t, 7)
 	anna.addsPhotos(pictures[:5])
@@ -167,4 +155,22 @@ func paintPosters(t *testing.T, n int) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// annaAndBen has Anna and Ben make a circle on their phones; plain ones run no script.
+func annaAndBen(t *testing.T, plain bool) (anna, ben *phone, mill, oak *house) {
+	dir := t.TempDir()
+	mill, oak = newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
+	anna, ben = newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)
+	for _, p := range []*phone{anna, ben} {
+		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
+			p.looked[page] = true // the first hour does
+		}
+		if plain {
+			p.withoutJS()
+		}
+	}
+	anna.claims(mill)
+	anna.pairs(ben, oak)
+	return anna, ben, mill, oak
 }

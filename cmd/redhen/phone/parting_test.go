@@ -7,14 +7,7 @@ func twoHouses(t *testing.T) (anna, ben *phone, mill, oak *house) {
 	if testing.Short() {
 		t.Skip("package appliancetest has the rules; make e2e looks at the pages")
 	}
-	dir := t.TempDir()
-	mill, oak = newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
-	anna, ben = newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)
-	for _, seen := range []string{"hello", "claim", "home-alone", "invite-box", "ticket", "ticket-asked", "join", "joining", "joined", "home", "login"} {
-		anna.looked[seen], ben.looked[seen] = true, true // the first hour judges them
-	}
-	anna.claims(mill)
-	anna.pairs(ben, oak)
+	anna, ben, mill, oak = annaAndBen(t, false)
 	ben.logsIn(oak, "ben", bens)
 	ben.open(oak.URL() + "/files")
 	ben.sees("Nothing is here yet")

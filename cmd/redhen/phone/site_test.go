@@ -128,19 +128,7 @@ func siteStory(t *testing.T, plain bool) {
 	if testing.Short() {
 		t.Skip("the first hour has its core, and package web/sites tells it without a browser; make e2e with one")
 	}
-	dir := t.TempDir()
-	mill, oak := newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
-	anna, ben := newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)
-	for _, p := range []*phone{anna, ben} {
-		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
-			p.looked[page] = true // the first hour does
-		}
-		if plain {
-			p.withoutJS()
-		}
-	}
-	anna.claims(mill)
-	anna.pairs(ben, oak)
+	anna, ben, mill, oak := annaAndBen(t, plain)
 	ben.logsIn(oak, "ben", bens)
 	anna.putsUpASite(mill, ben, oak)
 	anna.addsAPicture(mill, oak)
