@@ -1,0 +1,39 @@
+package raftnodetest
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"redhen/raftnode/catalog"
+	"redhen/raftnode/kv"
+)
+
+// Rule: a filled state is at the entry that it was at, and has each file under its name.
+func TestFill(t *testing.T) {
+	const files = fillFolder + 1
+	path := filepath.Join(t.TempDir(), "state.db")
+	s, err := kv.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.Apply(7, 2, func(kv.Writer) error { return nil }), s.Close(), Fill(path, files)); err != nil {
+		t.Fatal(err)
+	}
+	if s, err = kv.Open(path); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	err = s.ViewAt(func(r kv.Reader, applied uint64) error {
+		for n := range files {
+			folder, name := FilledName(n)
+			if e, err := (catalog.View{Reader: r}).Stat(folder + "/" + name); err != nil || string(e.Content.Inline) != name || applied != 7 {
+				t.Fatalf("%s/%s at entry %d: %q, %v", folder, name, applied, e.Content.Inline, err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
