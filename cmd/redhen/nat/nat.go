@@ -167,7 +167,7 @@ func (l *Lab) Route(device string) error {
 // Delay passes every packet on after a while, through a new device of that name in the
 // network namespace of this process, until it fails. ready is called once the device is there.
 func Delay(device string, d time.Duration, ready func()) error {
-	fd, err := openTun(device)
+	fd, err := OpenTun(device)
 	if err != nil {
 		return fmt.Errorf("delay: %w", err)
 	}
@@ -192,13 +192,13 @@ func Delay(device string, d time.Duration, ready func()) error {
 	}
 }
 
-// openTun makes a device whose packets this process reads and writes (Linux, if_tun.h).
-func openTun(name string) (int, error) {
+// OpenTun makes a device whose packets this process reads and writes, and returns its descriptor (Linux, if_tun.h).
+func OpenTun(name string) (int, error) {
 	const (
 		setIff = 0x400454ca // TUNSETIFF
 		flags  = 0x1001     // IFF_TUN, IFF_NO_PI
 	)
-	fd, err := syscall.Open("/dev/net/tun", os.O_RDWR, 0)
+	fd, err := syscall.Open("/dev/net/tun", os.O_RDWR|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return 0, err
 	}

@@ -1,0 +1,132 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// syncthingConfig names the others by their addresses, and has Syncthing ask nobody else anything.
+const syncthingConfig = `<configuration version="35">
+<folder id="files" path="%s" type="sendreceive" rescanIntervalS="0" fsWatcherEnabled="false">%s</folder>
+%s
+<gui enabled="true" tls="false"><address>%s:8384</address><apikey>eggs</apikey></gui>
+<options>
+<listenAddress>tcp://:22000</listenAddress><reconnectionIntervalS>5</reconnectionIntervalS>
+<globalAnnounceEnabled>false</globalAnnounceEnabled><localAnnounceEnabled>false</localAnnounceEnabled>
+<relaysEnabled>false</relaysEnabled><natEnabled>false</natEnabled><startBrowser>false</startBrowser>
+<urAccepted>-1</urAccepted><crashReportingEnabled>false</crashReportingEnabled><autoUpgradeIntervalH>0</autoUpgradeIntervalH>
+<setLowPriority>false</setLowPriority>
+</options>
+</configuration>`
+
+// syncthing shares one folder between three houses.
+type syncthing struct {
+	street
+	folders []string
+	http    *http.Client
+}
+
+func newSyncthing(t *testing.T) syncthing {
+	s := syncthing{street: newStreet(t, 3), http: newClient()}
+	var dirs []string
+	var shares, devices string
+	for _, h := range s.houses {
+		dir := t.TempDir()
+		run(t, "syncthing generate --no-default-folder --skip-port-probing --home %s", dir)
+		id, err := exec.Command("syncthing", "serve", "--device-id", "--home", dir).Output()
+		must(t, err)
+		shares += fmt.Sprintf(`<device id="%s"/>`, bytes.TrimSpace(id))
+		devices += fmt.Sprintf(`<device id="%s"><address>tcp://%s:22000</address></device>`, bytes.TrimSpace(id), h.public)
+		dirs, s.folders = append(dirs, dir), append(s.folders, t.TempDir())
+	}
+	for i, h := range s.houses {
+		must(t, os.WriteFile(filepath.Join(dirs[i], "config.xml"), fmt.Appendf(nil, syncthingConfig, s.folders[i], shares, devices, h.home), 0o600))
+		h.start(t, "syncthing", "serve", "--no-browser", "--no-restart", "--home", dirs[i])
+	}
+	for _, h := range s.houses {
+		soon(t, func() error { return s.connected(h) })
+	}
+	return s
+}
+
+func (s syncthing) call(method string, at house, path string, into io.Writer) error {
+	req, err := http.NewRequest(method, fmt.Sprintf("http://%s:8384/rest/%s", at.home, path), nil)
+	if err == nil {
+		req.Header.Set("X-API-Key", "eggs")
+		_, err = fetch(s.http, req, into)
+	}
+	return err
+}
+
+func (s syncthing) connected(at house) error {
+	var answer bytes.Buffer
+	if err := s.call(http.MethodGet, at, "system/connections", &answer); err != nil {
+		return err
+	}
+	var said struct {
+		Connections map[string]struct{ Connected bool }
+	}
+	if err := json.Unmarshal(answer.Bytes(), &said); err != nil {
+		return err
+	}
+	lacking := len(s.houses) - 1
+	for _, c := range said.Connections {
+		if c.Connected {
+			lacking--
+		}
+	}
+	if lacking > 0 {
+		return fmt.Errorf("Syncthing at %s lacks %d connections", at.name, lacking)
+	}
+	return nil
+}
+
+// scan has the first house look for new files.
+func (s syncthing) scan(t *testing.T) {
+	must(t, s.call(http.MethodPost, s.houses[0], "db/scan?folder=files", io.Discard))
+}
+
+// await returns when so many houses have so many whole files.
+func (s syncthing) await(t *testing.T, houses, files int) {
+	soon(t, func() error {
+		complete := 0
+		for _, folder := range s.folders {
+			if wholeFiles(folder) >= files {
+				complete++
+			}
+		}
+		if complete < houses {
+			return fmt.Errorf("Syncthing has all in %d houses", complete)
+		}
+		return nil
+	})
+}
+
+func wholeFiles(folder string) (n int) {
+	entries, _ := os.ReadDir(folder) // what cannot be read is not there
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), ".") {
+			n++
+		}
+	}
+	return n
+}
+
+// writeFiles makes so many files of noise in a folder, and returns their paths.
+func writeFiles(t *testing.T, folder string, files int, size int64) (paths []string) {
+	for i := range files {
+		content, err := io.ReadAll(noise(size))
+		must(t, err)
+		paths = append(paths, filepath.Join(folder, fmt.Sprintf("note %d.dat", i)))
+		must(t, os.WriteFile(paths[i], content, 0o644))
+	}
+	return paths
+}
