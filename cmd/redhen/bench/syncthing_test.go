@@ -36,18 +36,24 @@ type syncthing struct {
 
 func newSyncthing(t *testing.T) syncthing {
 	s := syncthing{street: newStreet(t, 3), http: newClient()}
-	var dirs []string
-	var shares, devices string
-	for _, h := range s.houses {
+	var dirs, ids []string
+	for range s.houses {
 		dir := t.TempDir()
 		run(t, "syncthing generate --no-default-folder --skip-port-probing --home %s", dir)
 		id, err := exec.Command("syncthing", "serve", "--device-id", "--home", dir).Output()
 		must(t, err)
-		shares += fmt.Sprintf(`<device id="%s"/>`, bytes.TrimSpace(id))
-		devices += fmt.Sprintf(`<device id="%s"><address>tcp://%s:22000</address></device>`, bytes.TrimSpace(id), h.public)
-		dirs, s.folders = append(dirs, dir), append(s.folders, t.TempDir())
+		dirs, ids, s.folders = append(dirs, dir), append(ids, string(bytes.TrimSpace(id))), append(s.folders, t.TempDir())
 	}
 	for i, h := range s.houses {
+		var shares, devices string
+		for n, id := range ids {
+			address := "dynamic" // two that call each other at once hang, so only the later one calls
+			if n < i {
+				address = fmt.Sprintf("tcp://%s:22000", s.houses[n].public)
+			}
+			shares += fmt.Sprintf(`<device id="%s"/>`, id)
+			devices += fmt.Sprintf(`<device id="%s"><address>%s</address></device>`, id, address)
+		}
 		must(t, os.WriteFile(filepath.Join(dirs[i], "config.xml"), fmt.Appendf(nil, syncthingConfig, s.folders[i], shares, devices, h.home), 0o600))
 		h.start(t, "syncthing", "serve", "--no-browser", "--no-restart", "--home", dirs[i])
 	}
