@@ -71,7 +71,7 @@ func TestLayersGoOneWay(t *testing.T) {
 
 // rooms lists the packages of raftnode. Each imports only those before it; their tests are free.
 func rooms() []string {
-	return strings.Fields(`vfs uptime transport kv raftlog chunk manifest placement member catalog directory entry
+	return strings.Fields(`vfs uptime transport kv raftlog chunk manifest placement member catalog sieve directory entry
 		journal outbox disk recovery peer exchange tally ration scrub garbage . raftnodetest`)
 }
 

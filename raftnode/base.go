@@ -65,6 +65,7 @@ type events struct {
 	applied      func(*replica, entry.Result)
 	switched     func(ident.ShardID, catalog.View)    // to level 2
 	dropped      func(ident.ShardID, []catalog.Write) // raft takes them out of the log
+	slowSearch   func(ident.ShardID)
 	wantsRoom    func()
 	roomPromised func() bool // what is free was just made so for a write
 }

@@ -41,6 +41,7 @@ type Config struct {
 	EndedFor     time.Duration    // running time after which an ended space is removed for good; 0: 30 days
 	KeepersPart  int64            // one byte in so many of the disk is its keeper's alone; 0: none
 	NoticeHour   time.Duration    // running time that counts as an hour of a refusal's notice; 0: an hour
+	SieveFrom    int64            // names that a search reads before its space gets a file of them; 0: 30,000
 }
 
 // What stands for the zero values of Config.
@@ -73,6 +74,7 @@ func (c *Config) validate() error {
 	}
 	c.KeepEntries = cmp.Or(c.KeepEntries, DefaultKeepEntries)
 	c.EndedFor = cmp.Or(c.EndedFor, DefaultEndedFor)
+	c.SieveFrom = cmp.Or(c.SieveFrom, 30_000)
 	c.NoticeHour = cmp.Or(c.NoticeHour, time.Hour)
 	c.CutEntries = cmp.Or(c.CutEntries, DefaultCutEntries)
 	return nil

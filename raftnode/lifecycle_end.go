@@ -155,7 +155,7 @@ func (lc *lifecycle) retire(rep *replica) error {
 func (lc *lifecycle) remove(rep *replica) {
 	lc.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
-		if err := errors.Join(rep.State.Close(), rep.Remove()); err != nil {
+		if err := errors.Join(rep.State.Close(), rep.Remove(), rep.dropSieve()); err != nil {
 			lc.log.Warn("remove state", "shard", rep.Shard, "err", err)
 		}
 	})

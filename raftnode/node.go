@@ -108,6 +108,7 @@ func (n *Node) wire() {
 		applied:      n.settler.applied,
 		switched:     n.diary.switched,
 		dropped:      func(id ident.ShardID, ws []catalog.Write) { n.Space(id).offerFound(ws) },
+		slowSearch:   n.spaces.wantSieve,
 		wantsRoom:    n.room.clearSoon,
 		roomPromised: n.room.promised,
 	}
@@ -167,6 +168,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.counter.watchBehind)
 	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.steward.dropRemoved) })
 	n.spawn(n.spaces.keepTidy)
+	n.spawn(n.spaces.keepSieves)
 	n.spawn(n.steward.watchEnded)
 	n.spawn(n.notices.count)
 	n.spawn(n.room.keepClearing)

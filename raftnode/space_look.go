@@ -24,7 +24,7 @@ func (s *Space) answerHere(rep *replica, q readCall) (r readReply, err error) {
 		applied, open := v.at.Index, v.digest
 		// mutant: a folder's digest without what waits here
 		where = binary.BigEndian.AppendUint64(open[:], applied)
-		r, err = look(v.View, q, now)
+		r, err = s.read(v.View, q, now)
 		return err
 	})
 	if old {
@@ -42,7 +42,7 @@ func bounded(limit int) int {
 	return limit
 }
 
-// look reads one answer from a view.
+// look reads one answer from a view, but for a search.
 func look(v catalog.View, q readCall, now catalog.Clock) (r readReply, err error) {
 	switch q.Kind {
 	case readStat:
@@ -61,8 +61,6 @@ func look(v catalog.View, q readCall, now catalog.Clock) (r readReply, err error
 		r.Removed = v.Removed(q.From, bounded(q.Limit))
 	case readLocks:
 		r.Locks = v.Locks(catalog.Clock{Time: now.Time, Date: cmp.Or(q.Date, now.Date)})
-	case readSearch:
-		r.Found = v.Search(q.Path, q.Limit)
 	case readStats:
 		r.Stats = v.Stats()
 	case readLocate:
@@ -158,7 +156,7 @@ func (s *Space) answerTo(rep *replica, from ident.BoxID, q readCall) (r readRepl
 		if owed, ok := unpack(q.Has); q.Has != nil && (!ok || v.keeps(owed) != nil) {
 			return errBehind
 		}
-		r, err = look(v.View, q, rep.clock())
+		r, err = s.read(v.View, q, rep.clock())
 		v.tell(q, &r)
 		return err
 	})

@@ -22,6 +22,7 @@ type spaces struct {
 
 	journals outbox.Config
 	uploads  uploads
+	unsieved chan ident.ShardID // for keepSieves
 
 	mu    sync.Mutex // guards what follows
 	byID  map[ident.ShardID]*Space
@@ -32,6 +33,7 @@ func newSpaces(b *base, l *loop, s *settler, d *diary) *spaces {
 	return &spaces{
 		base: b, loop: l, settler: s, diary: d, byID: map[ident.ShardID]*Space{}, uploads: uploads{held: map[*upload]bool{}},
 		journals: outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.FS, Logger: b.log, Now: b.cfg.Now},
+		unsieved: make(chan ident.ShardID, 1),
 	}
 }
 

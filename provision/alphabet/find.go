@@ -2,6 +2,7 @@ package alphabet
 
 import (
 	"strings"
+	"sync"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
@@ -43,11 +44,7 @@ func (w Wanted) In(name string) bool {
 	if w.None() {
 		return false
 	}
-	folded := Fold(name)
-	spelled := folded
-	if !isPlain(name) {
-		spelled = Fold(spell(name))
-	}
+	folded, spelled := Forms(name)
 	for _, x := range w.words {
 		if !strings.Contains(folded, x.word) && !strings.Contains(folded, x.spelled) && !strings.Contains(spelled, x.word) {
 			return false
@@ -55,6 +52,31 @@ func (w Wanted) In(name string) bool {
 	}
 	return true
 }
+
+// Maybe reports whether some names may have it, given whether a word may be in one of their Forms.
+func (w Wanted) Maybe(has func(word string) bool) bool {
+	for _, x := range w.words {
+		if !has(x.word) && (x.spelled == x.word || !has(x.spelled)) {
+			return false
+		}
+	}
+	return true
+}
+
+// Forms returns the texts in which In looks for words: the name folded, and that with umlauts as two letters.
+func Forms(name string) (folded, spelled string) {
+	folded = Fold(name)
+	if isPlain(name) {
+		return folded, folded
+	}
+	if spelled = spell(name); spelled == name {
+		return folded, folded
+	}
+	return folded, Fold(spelled)
+}
+
+// Rules names the rules of Forms: what was stored under others must be made again.
+func Rules() string { return "1, Unicode " + unicode.Version + " and " + norm.Version }
 
 // Fold returns the form in which a name is searched: small letters without accents, of
 // one width, ß as ss. It is not for comparing names that must be different.
@@ -124,6 +146,8 @@ func undivided(r rune) (string, bool) {
 }
 
 // spell writes umlauts as two letters.
-func spell(name string) string {
-	return strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "Ä", "ae", "Ö", "oe", "Ü", "ue", "å", "aa", "Å", "aa", "ø", "oe", "Ø", "oe").Replace(norm.NFC.String(name))
-}
+func spell(name string) string { return umlauts().Replace(norm.NFC.String(name)) }
+
+var umlauts = sync.OnceValue(func() *strings.Replacer {
+	return strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "Ä", "ae", "Ö", "oe", "Ü", "ue", "å", "aa", "Å", "aa", "ø", "oe", "Ø", "oe")
+})

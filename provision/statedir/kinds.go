@@ -88,6 +88,7 @@ func Kinds() []Kind {
 		{Name: "running", Pattern: Running, What: "for how long the box has run in all", Note: Lasting},
 		{Name: "scrub", Pattern: Scrub, What: "how far the scrub is, and what it found", Note: Lasting},
 
+		{Name: "names", Pattern: shard + DotNames, What: "the names in a large space as they once were, for searches", Passing: true},
 		{Name: "facts", Pattern: Prints + "/*" + DotFacts, What: "when each photo of a space was taken, and where its print is"},
 		{Name: "prints", Pattern: Prints + "/*" + DotPrints, What: "a small picture of each photo of a space"},
 

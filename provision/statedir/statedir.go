@@ -87,6 +87,7 @@ const (
 	DotUsed   = ".used"
 	DotEra    = ".era"
 	DotEnded  = ".ended"
+	DotNames  = ".names"
 	DotTheirs = ".theirs"
 	DotMine   = ".mine" // behind DotTheirs
 

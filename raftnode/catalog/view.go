@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"redhen/provision/alphabet"
 	"redhen/raftnode/kv"
 	"redhen/raftnode/manifest"
 )
@@ -246,33 +245,6 @@ func (v View) Versions(n NodeID) []Version {
 	}
 	for i := len(older) - 1; i >= 0; i-- {
 		list = append(list, older[i])
-	}
-	return list
-}
-
-// Search returns at most limit files and directories whose names have all words of
-// text, as alphabet.Look finds them, in no particular order. It reads all names.
-func (v View) Search(text string, limit int) []Found {
-	var list []Found
-	wanted := alphabet.Look(text)
-	if wanted.None() {
-		return nil
-	}
-	for k, b := range v.Reader.Scan([]byte{tableNames}, nil) {
-		if len(list) >= limit {
-			break
-		}
-		var e Entry
-		if !wanted.In(string(k[17:])) {
-			continue
-		}
-		decode(k, b, &e)
-		at, ok := v.node(e.Node)
-		if !ok || !v.lives(e.Node, at) {
-			continue // inside a removed directory
-		}
-		path, _ := v.Path(e.Node)
-		list = append(list, Found{path, v.listed(e)})
 	}
 	return list
 }

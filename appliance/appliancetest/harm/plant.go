@@ -48,6 +48,7 @@ func leftovers() map[string]leftover {
 		"era":           {from: "state", name: "{shard}" + statedir.DotEra, text: record(70, 71, 1)},
 		"ended":         {from: "state", name: "{shard}" + statedir.DotEnded, text: record(1, 0)},
 		"loss":          {from: "state", name: "{shard}" + statedir.DotLoss, text: "946684800000\n/a file"},
+		"names":         {from: "state", name: "{shard}" + statedir.DotNames, text: "of another day"},
 		"facts":         {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotFacts), text: "of a space that is gone"},
 		"prints":        {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotPrints), text: "of a space that is gone"},
 		"torch":         {text: record()},
