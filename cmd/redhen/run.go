@@ -23,6 +23,7 @@ import (
 	"redhen/board"
 	"redhen/board/clock"
 	"redhen/board/panel"
+	"redhen/cmd/redhen/heap"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
@@ -152,6 +153,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 		cfg.Panel, off = openPanel(cfg.Logger)
 		defer off()
 	}
+	go heap.Trim(ctx)
 	return a.serve(ctx, cfg, f)
 }
 
