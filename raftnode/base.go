@@ -42,6 +42,7 @@ type base struct {
 	health   *health
 	mail     *mail // the loop's
 	on       events
+	stir     stir
 
 	tasks    sync.WaitGroup
 	lifetime context.Context // tasks end with it, and it with Run
@@ -78,7 +79,9 @@ func newBase(cfg Config) (b *base, err error) {
 	b.lifetime, b.stop = context.WithCancel(context.Background())
 	b.peers, b.line = peer.NewList(cfg.Box, cfg.Now), peer.Line{Net: cfg.Net, Logger: cfg.Logger, Open: b.started}
 	b.peers.Add(cfg.Known)
+	b.stir.began = time.Now()
 	b.tallies = tally.New(b.boot)
+	b.tallies.OnChange(b.stir.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circle, b.contents = &circle{base: b, news: make(chan struct{})}, &contents{b}
 	b.rations = &rations{b, ration.New(cfg.Chunks)}

@@ -89,6 +89,7 @@ func (bs *branches) open(path string) error {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.list = append(bs.list, &branch{shard: shard, id: id, path: path, state: state})
+	bs.stir.raise()
 	return nil
 }
 
@@ -107,29 +108,23 @@ func (bs *branches) all() []*branch {
 	return append([]*branch(nil), bs.list...)
 }
 
-// run brings home what the branches have. After each round it calls then, while no branch fills a journal.
-func (bs *branches) run(ctx context.Context, then func(context.Context)) {
-	tick := time.NewTicker(branchEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+// run brings home what the branches have. After each round it calls then, while no branch fills a journal; that
+// says whether it has work left.
+func (bs *branches) run(ctx context.Context, then func(context.Context) bool) {
+	bs.stir.keepLooking(ctx, branchEvery, func() bool {
 		for _, b := range bs.all() {
 			done, err := bs.bringHome(ctx, b)
 			switch {
 			case ctx.Err() != nil:
-				return
+				return false
 			case err != nil:
 				bs.log.Info("branch waits", "shard", b.shard, "err", err)
 			case done:
 				bs.end(b)
 			}
 		}
-		then(ctx)
-	}
+		return then(ctx) || len(bs.all()) > 0
+	})
 }
 
 // bringHome takes one step; it is done when nothing is left to bring and nothing that was

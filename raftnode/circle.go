@@ -76,6 +76,7 @@ func (c *circle) News() <-chan struct{} {
 
 // announce wakes those who wait for news.
 func (c *circle) announce() {
+	c.stir.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.news)

@@ -3,7 +3,6 @@ package raftnode
 import (
 	"context"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -19,48 +18,50 @@ type counter struct {
 	copies *copies
 }
 
-// run does what the loop must not wait for: it reads the states, and saves the counts.
+// run does what the loop must not wait for: it reads the states.
 func (ct *counter) run(ctx context.Context) {
-	look, save := time.NewTicker(beatEvery), time.NewTicker(countsEvery)
-	defer look.Stop()
-	defer save.Stop()
-	defer ct.save()
-	for {
-		ct.measure()
-		select {
-		case <-ctx.Done():
-			return
-		case <-look.C:
-		case <-save.C:
-			ct.save()
-		}
-	}
+	ct.measure()
+	ct.stir.keepLooking(ctx, beatEvery, ct.measure)
 }
 
-// measure brings this box's own rows up to date.
-func (ct *counter) measure() {
+// keepSaving saves the counts from time to time, and at the end.
+func (ct *counter) keepSaving(ctx context.Context) {
+	ct.stir.keepLooking(ctx, countsEvery, func() bool {
+		ct.save()
+		return true
+	})
+	ct.save()
+}
+
+// measure brings this box's own rows up to date, and reports whether one is left out.
+func (ct *counter) measure() (again bool) {
 	if ct.circle.Level() < 2 {
 		ct.tallies.Note(nil, false)
-		return
+		return false
 	}
-	ct.tallies.Note(ct.changedRows(ct.tallies.Own()), true)
+	rows, again := ct.changedRows(ct.tallies.Own())
+	ct.tallies.Note(rows, true)
+	return again
 }
 
-func (ct *counter) changedRows(since map[ident.ShardID]tally.Count) (rows []tally.Row) {
+func (ct *counter) changedRows(since map[ident.ShardID]tally.Count) (rows []tally.Row, leftOut bool) {
 	replicas := ct.replicas.all()
 	for shard, rep := range replicas {
-		if c, ok := rep.count(); ok && c != since[shard] {
-			if size, err := rep.size(); err == nil { // else it is being mended, or given up
+		c, ok := rep.count()
+		if ok && c != since[shard] {
+			size, err := rep.size()
+			if ok = err == nil; ok { // else it is being mended, or given up
 				rows = append(rows, tally.Row{Count: c, Bytes: size})
 			}
 		}
+		leftOut = leftOut || !ok
 	}
 	for shard, c := range since {
 		if replicas[shard] == nil && c.Replica != 0 {
 			rows = append(rows, tally.Row{Count: tally.Count{Shard: shard}})
 		}
 	}
-	return rows
+	return rows, leftOut
 }
 
 func (r *replica) size() (size int64, err error) {
@@ -103,18 +104,20 @@ func (ct *counter) save() {
 
 // watchBehind ends the wait for a count that no box of the circle reaches any more.
 func (ct *counter) watchBehind(ctx context.Context) {
-	for pause(ctx, retrySlow) {
+	ct.stir.keepLooking(ctx, retrySlow, func() (again bool) {
 		for _, rep := range ct.replicas.all() {
 			had, behind := rep.missed()
 			if !behind {
 				continue
 			}
+			again = true
 			if mayLead, kept := ct.whoReaches(ctx, rep, had); !mayLead {
 				ct.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", had.Index, "lost", !kept)
 				ct.tallies.GiveUp(rep.Shard, rep.ID, !kept)
 			}
 		}
-	}
+		return again
+	})
 }
 
 // whoReaches asks the other holders. mayLead: the log of one reaches a count, or one does not say. kept: a branch

@@ -10,24 +10,18 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
 	"redhen/raftnode/placement"
 )
 
 // reconcile brings the memberships of the shards that this box leads nearer to
 // their placements. On the loop.
 func (l *loop) reconcile() {
-	wanted := map[ident.ShardID]directory.Placement{}
-	_ = l.circle.Directory(func(v directory.View) error { // without a circle there is nothing to do
-		for shard, g := range l.groups {
-			if g.leads() {
-				wanted[shard], _ = v.Placement(shard)
-			}
+	wanted := l.wishes.of(l.circle)
+	for shard, g := range l.groups {
+		if wanted == nil || !g.leads() {
+			continue
 		}
-		return nil
-	})
-	for shard, p := range wanted {
-		g := l.groups[shard]
+		p := wanted[shard]
 		g.askComplete()
 		if len(p.Replicas) > 0 {
 			g.reconcile(p.Replicas)

@@ -20,6 +20,7 @@ type loop struct {
 	frameBytes map[ident.BoxID]int
 	beats      *beats
 	outside    outside
+	wishes     wishes
 	fatal      error
 	quit       bool
 	turn       atomic.Uint64 // tells the tries of readIndex apart

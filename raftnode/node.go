@@ -165,6 +165,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.healer.findCircle)
 	n.spawn(n.planner.run)
 	n.spawn(n.counter.run)
+	n.spawn(n.counter.keepSaving)
 	n.spawn(n.counter.watchBehind)
 	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.steward.dropRemoved) })
 	n.spawn(n.spaces.keepTidy)

@@ -33,19 +33,14 @@ type uncounted struct {
 // count has the notices of this box run. It counts ticks and reads no clock. What a stop or a box that is apart does not
 // count makes a notice longer.
 func (ns *notices) count(ctx context.Context) {
-	tick := time.NewTicker(noticeEvery)
-	defer tick.Stop()
 	runs := map[ident.AccountID]uncounted{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
+	ns.stir.keepLooking(ctx, noticeEvery, func() bool {
+		if ns.circle.Apart() {
+			return true
 		}
-		if !ns.circle.Apart() {
-			ns.step(ctx, runs)
-		}
-	}
+		ns.step(ctx, runs)
+		return len(runs) > 0
+	})
 }
 
 func (ns *notices) step(ctx context.Context, runs map[ident.AccountID]uncounted) {

@@ -21,8 +21,9 @@ type doubt struct {
 }
 
 // heed returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
-// refused. Lost ones are left out, since there is nothing to copy from; the circle is told of them.
-func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Space {
+// refused. Lost ones are left out, since there is nothing to copy from; the circle is told of them. asks: the boxes
+// are to be asked again.
+func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, asks bool) {
 	var doubts []doubt
 	_ = ns.circle.Directory(func(v directory.View) error { // the planner has just read it
 		doubts = ns.doubts(v, boxes)
@@ -31,13 +32,13 @@ func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []pla
 		return nil
 	})
 	waits := slices.ContainsFunc(spaces, func(s placement.Space) bool { return s.Waits(boxes) })
-	if !waits && len(doubts) == 0 || time.Since(ns.asked) < askEvery {
-		return spaces
+	if asks = waits || len(doubts) > 0; !asks || time.Since(ns.asked) < askEvery {
+		return spaces, asks
 	}
 	ns.asked = time.Now()
 	answers, err := ns.reporter.CircleStatus(ctx)
 	if err != nil {
-		return spaces
+		return spaces, true
 	}
 	for i, s := range spaces {
 		spaces[i].Whole = wholeAt(answers, s)
@@ -45,7 +46,7 @@ func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []pla
 	for _, d := range doubts {
 		ns.judge(ctx, d, answers)
 	}
-	return spaces
+	return spaces, true
 }
 
 // release tells each space at which boxes its notice is over. None is while a holder has yet to note its own as it holds:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
@@ -20,38 +19,39 @@ type planner struct {
 	notices *notices // above it: it asks all boxes
 }
 
-// run plans every few seconds while this box leads the circle shard, and
-// at its news; not at the news that its own plan was refused.
+// run plans while this box leads the circle shard: at the circle's news, but not at the news that its own plan was
+// refused; and every few seconds while anything stirs or is open.
 func (pl *planner) run(ctx context.Context) {
-	tick := time.NewTicker(planEvery)
-	defer tick.Stop()
-	refused := false
-	for {
-		news := pl.circle.News()
-		if refused {
+	var stirred <-chan struct{}
+	for news := pl.circle.News(); pl.stir.wait(ctx, planEvery, stirred, news); {
+		stirred = pl.stir.next()
+		open, err := pl.step(ctx)
+		if news = pl.circle.News(); err != nil {
 			news = nil
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		case <-news:
+		if open || err != nil {
+			stirred = nil
 		}
-		refused = false
-		if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.leads() {
-			continue
-		}
-		try, end := context.WithTimeout(ctx, attemptFor)
-		if err := errors.Join(pl.plan(try), pl.finishPartings(try)); err != nil && ctx.Err() == nil {
-			refused = true
-			pl.log.Debug("plan", "err", err)
-		}
-		end()
 	}
 }
 
+// step plans once, if this box leads. open: it waits for something of which nobody tells, such as what other boxes hold.
+func (pl *planner) step(ctx context.Context) (open bool, err error) {
+	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.leads() {
+		return false, nil // a new leader applies an entry
+	}
+	try, end := context.WithTimeout(ctx, attemptFor)
+	defer end()
+	open, err = pl.plan(try)
+	parts, unparted := pl.finishPartings(try)
+	if err = errors.Join(err, unparted); err != nil && ctx.Err() == nil {
+		pl.log.Debug("plan", "err", err)
+	}
+	return open || parts, err
+}
+
 // plan has the leader of the circle shard decide where replicas should be.
-func (pl *planner) plan(ctx context.Context) error {
+func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 	var boxes []placement.Box
 	var spaces []placement.Space
 	versions := map[ident.ShardID]uint64{}
@@ -61,9 +61,9 @@ func (pl *planner) plan(ctx context.Context) error {
 		return nil
 	})
 	if err != nil {
-		return err
+		return true, err
 	}
-	spaces = pl.notices.heed(ctx, boxes, spaces)
+	spaces, open = pl.notices.heed(ctx, boxes, spaces)
 	changes := placement.Plan(boxes, spaces)
 	refused := pl.circle.Directory(func(v directory.View) error {
 		changes = withoutVotes(v, boxes, spaces, changes)
@@ -78,14 +78,14 @@ func (pl *planner) plan(ctx context.Context) error {
 			Shard: c.Shard, If: versions[c.Shard], Replicas: c.Replicas, Next: c.Next,
 		}})
 		if err != nil {
-			return err
+			return true, err
 		}
 		pl.log.Info("placement", "shard", c.Shard, "why", c.Why, "outcome", string(out.Code))
 		if out.Code != directory.Done {
 			refused = fmt.Errorf("placement of shard %s: %s", c.Shard, out.Code)
 		}
 	}
-	return refused
+	return open || len(changes) > 0, refused
 }
 
 // renumber has the circle give new numbers to those replicas of a placement whose numbers the membership has at other

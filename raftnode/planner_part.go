@@ -38,7 +38,7 @@ func goes(part roster.Change, box ident.BoxID) bool {
 }
 
 // finishPartings makes the first parting that waits, if the boxes that stay, and are heard, decide without those that go.
-func (pl *planner) finishPartings(ctx context.Context) error {
+func (pl *planner) finishPartings(ctx context.Context) (waits bool, _ error) {
 	var parts []roster.Change
 	err := pl.circle.Directory(func(v directory.View) error {
 		parts = v.Parts()
@@ -46,16 +46,16 @@ func (pl *planner) finishPartings(ctx context.Context) error {
 	})
 	rep := pl.replicas.get(ident.CircleShard)
 	if err != nil || len(parts) == 0 || rep == nil {
-		return err
+		return false, err
 	}
 	stays := func(b ident.BoxID) bool { return !goes(parts[0], b) && pl.peers.Active(b) && pl.peers.There(b) }
 	// mutant: part before the votes have moved
 	if m := rep.Members(); !m.Majority(m.At(stays)) {
-		return nil
+		return true, nil
 	}
 	out, err := pl.settler.Command(ctx, directory.Command{Roster: &directory.RosterChange{Change: parts[0]}})
 	if err == nil {
 		pl.log.Info("boxes part", "outcome", string(out.Code))
 	}
-	return err
+	return true, err
 }

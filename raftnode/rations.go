@@ -53,10 +53,21 @@ func (rs *rations) entrance(space ident.ShardID) chunk.Entrance {
 			_, counted := rs.ledger.Use(t)
 			done, err := rs.ledger.Admit(context.WithoutCancel(rs.lifetime), t, owner, h, n)
 			if counted || !errors.Is(err, ration.ErrGiven) || time.Since(began) > guessFor || !pause(rs.lifetime, retryMin) {
-				return done, err
+				return rs.stirring(done), err
 			}
 		}
 	})
+}
+
+// stirring has the room looked at once a chunk is stored.
+func (rs *rations) stirring(done func(bool)) func(bool) {
+	if done == nil {
+		return nil
+	}
+	return func(stored bool) {
+		done(stored)
+		rs.stir.raise()
+	}
 }
 
 // keep stores a chunk that came from another box.

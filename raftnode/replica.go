@@ -160,6 +160,7 @@ func (r *replica) failure() error {
 
 // changed wakes everybody who waits for a change of this replica.
 func (r *replica) changed() {
+	r.stir.raise()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.change)

@@ -102,6 +102,7 @@ func (r *replica) enter(p phase) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	move(&r.phase, p)
+	r.stir.raise()
 	switch p {
 	case stateless:
 		r.failed = ErrStateDamaged

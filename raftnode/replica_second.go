@@ -21,15 +21,18 @@ const (
 
 // keepSeconds keeps the second copies up to date, one at a time.
 func (u *upkeep) keepSeconds(ctx context.Context) {
-	for ctx.Err() == nil {
+	look := func() (behind bool) {
 		for _, rep := range u.replicas.all() {
 			if rep.secondDue() && ctx.Err() == nil {
 				rep.keepSecond()
 				rep.work.put(rep.cutLog)
 			}
+			behind = behind || rep.in() == running && rep.State.Second() != rep.Applied()
 		}
-		pause(ctx, secondLook)
+		return behind
 	}
+	look()
+	u.stir.keepLooking(ctx, secondLook, look)
 }
 
 // seconded is the last try to write a second copy.

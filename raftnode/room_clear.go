@@ -30,6 +30,7 @@ func (rm *room) clearWhile(ctx context.Context, lacks func() bool) error {
 		if err != nil {
 			return err
 		}
+		rm.stir.raise()
 		t, _ := rm.rations.terms(0)
 		if rm.count(ctx, t); lacks() {
 			rm.trimStates(ctx)

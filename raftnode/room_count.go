@@ -79,18 +79,20 @@ func (rm *room) keepCounting(ctx context.Context) {
 	case <-rm.upkeep.counted:
 	}
 	var before string
-	for rest := time.Duration(0); pause(ctx, rest); {
-		began := time.Now()
+	for ctx.Err() == nil {
+		began, stirred := time.Now(), rm.stir.next()
 		t, _ := rm.rations.terms(0)
 		rm.count(ctx, t)
 		rm.countShared(ctx)
-		rest = max(beatEvery, countRest*time.Since(began))
+		rest := countRest * time.Since(began)
 		rm.tallies.NoteRoom(rm.roomToTell(t))
 		now := fmt.Sprint(t, slices.Sorted(maps.Keys(rm.replicas.all())))
 		if now != before && rm.rations.tight(chunk.Size) {
 			rm.clearSoon()
 		}
 		before = now
+		pause(ctx, rest)
+		rm.stir.wait(ctx, beatEvery, stirred, nil)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
@@ -15,18 +14,22 @@ import (
 // circle's level, convert their names, let their time pass, and purge. They take turns, a step
 // each, and people's writes come between the steps.
 func (ss *spaces) keepTidy(ctx context.Context) {
-	tick := time.NewTicker(tidyEvery)
-	defer tick.Stop()
 	last := map[ident.ShardID]catalog.WriteID{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	ss.stir.keepLooking(ctx, tidyEvery, func() bool {
 		for ss.tidyAll(ctx, last) {
 		}
+		return ss.leadsUntidy()
+	})
+}
+
+// leadsUntidy reports whether a space waits for a step that this box cannot take now.
+func (ss *spaces) leadsUntidy() bool {
+	for shard, rep := range ss.replicas.all() {
+		if shard != ident.CircleShard && rep.leads() && rep.untidy() {
+			return true
+		}
 	}
+	return false
 }
 
 // tidyAll takes one step in each space that waits for it, and reports whether any was taken.

@@ -66,7 +66,7 @@ func (sw *steward) removeIfDue(ctx context.Context, s directory.Space) error {
 }
 
 // dropRemoved takes a step for each space that was removed for good. No branch may fill a journal meanwhile.
-func (sw *steward) dropRemoved(ctx context.Context) {
+func (sw *steward) dropRemoved(ctx context.Context) (again bool) {
 	var removed []ident.ShardID
 	_ = sw.circle.Directory(func(v directory.View) error { // without a circle there are none
 		removed = v.RemovedSpaces()
@@ -75,8 +75,10 @@ func (sw *steward) dropRemoved(ctx context.Context) {
 	next := map[ident.ShardID]bool{}
 	for _, shard := range removed {
 		next[shard] = sw.dropped[shard] && sw.replicas.get(shard) == nil || sw.dropSpace(ctx, shard)
+		again = again || !next[shard]
 	}
 	sw.dropped = next
+	return again
 }
 
 func (sw *steward) dropSpace(ctx context.Context, shard ident.ShardID) (done bool) {

@@ -35,6 +35,7 @@ func (t *Book) compare(by ident.BoxID, told []Count) (news bool) {
 		}
 		if !f.Found.Reaches(c.At) && !t.behind[name].Had.Reaches(c.At) && len(t.behind) < maxRows {
 			t.behind[name], news = f, true
+			t.changed()
 		}
 	}
 	return news

@@ -37,6 +37,7 @@ func (t *Book) NoteShared(shard ident.ShardID, bytes int64) {
 		t.seq++
 		row.Shared, row.seq = bytes, t.seq
 		t.own[shard] = row
+		t.changed()
 	}
 }
 
@@ -97,6 +98,7 @@ func (t *Book) NoteRoom(r Room) {
 	if !r.near(t.room) {
 		t.seq++
 		t.room, t.roomSeq = r, t.seq
+		t.changed()
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 type Book struct {
 	boot    uint64
 	atStart map[ident.ShardID]Count // where the logs ended; set by Begin
+	changed func()
 
 	mu      sync.Mutex // guards what follows
 	on      bool       // the circle is of level 2
@@ -54,9 +55,12 @@ func New(boot uint64) *Book {
 	return &Book{
 		boot: boot, seq: 1, atStart: map[ident.ShardID]Count{}, own: map[ident.ShardID]ownRow{}, awaited: map[ident.BoxID]int{},
 		peers: map[ident.BoxID]*friend{}, counts: map[ident.BoxID]map[ident.ShardID]Count{}, behind: map[replicaName]Forgotten{},
-		shared: map[ident.ShardID]int64{}, rooms: map[ident.BoxID]Room{},
+		shared: map[ident.ShardID]int64{}, rooms: map[ident.BoxID]Room{}, changed: func() {},
 	}
 }
+
+// OnChange has fn called when On, Sizes, Rooms or Forgotten may say something new. It comes before all else; fn may not call the Book.
+func (t *Book) OnChange(fn func()) { t.changed = fn }
 
 // countsWithin is in beats; a box that has told no counts by then has not heard of level 2.
 const countsWithin = 3
@@ -88,6 +92,9 @@ func (t *Book) Own() map[ident.ShardID]Count {
 func (t *Book) Note(changed []Row, on bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if on != t.on || len(changed) > 0 {
+		t.changed()
+	}
 	t.on = on
 	for _, row := range changed {
 		t.seq++
@@ -155,6 +162,7 @@ func (t *Book) Hear(from ident.BoxID, boot uint64, hearsUs bool, in *News) (news
 }
 
 func (t *Book) takeRows(from ident.BoxID, p *friend, in *News) {
+	t.changed()
 	p.heard = in.Seq
 	if in.All || p.rows == nil {
 		p.rows = map[ident.ShardID]Row{}
