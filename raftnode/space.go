@@ -81,7 +81,7 @@ func (s *Space) here() *replica {
 // Open reads a content: from the chunks here, each missing or damaged one from
 // another house, which also mends it here.
 func (s *Space) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
-	return manifest.Open(ctx, c, s.get)
+	return manifest.Borrow(ctx, c, s.get, s.cfg.Chunks.Recycle)
 }
 
 // Near reports whether the first bytes of a content are at this box.
@@ -89,6 +89,7 @@ func (s *Space) Near(c manifest.Content) bool {
 	return len(c.Chunks) == 0 || s.cfg.Chunks.Has(c.Chunks[0])
 }
 
+// get returns bytes that nobody else holds.
 func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	b, err := s.cfg.Chunks.Get(h)
 	if err == nil {

@@ -60,7 +60,7 @@ type Config struct {
 //
 // On disk: DIR/HH/HASH are the chunks, HH being the first two digits of HASH;
 // DIR/HH/N.new what is being written; DIR/damaged/HASH what was found damaged; DIR/leases the promises;
-// DIR/condemned what nothing seems to need.
+// DIR/condemned what nothing seems to need. A large chunk's file has a stamp as its label.
 type Store struct {
 	cfg     Config
 	fanout  [256]folder
@@ -74,6 +74,7 @@ type Store struct {
 	booked  atomic.Int64 // bytes that are being written
 
 	condemned *condemned // has its own lock
+	buffers   sync.Pool  // of *[Size]byte; see Recycle
 
 	// leaseMu guards leases, and makes Remove and Lease exclude each other:
 	// Invariant: no chunk that Lease has reported is removed before its lease ends, or its holder lets go (Watch).
@@ -259,43 +260,11 @@ func (s *Store) syncFolder(f *folder) error {
 	return nil
 }
 
-// Get returns the chunk, verified. ErrMissing when it is not here; ErrDamaged,
-// once, when it had rotted.
-func (s *Store) Get(h Hash) ([]byte, error) {
-	s.reads.Add(1)
-	b, err := s.read(h)
-	if errors.Is(err, ErrDamaged) {
-		b, err = s.setAside(h)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("get chunk %v: %w", h, err)
-	}
-	return b, nil
-}
-
-func (s *Store) read(h Hash) ([]byte, error) { return s.readFrom(h, func(vfs.File) {}) }
-
 func asMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrMissing
 	}
 	return err
-}
-
-// readAll reads a file of at most limit bytes.
-func readAll(f vfs.File, limit int64) ([]byte, error) {
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	if size > limit {
-		return nil, fmt.Errorf("file of %d bytes: want at most %d", size, limit)
-	}
-	b := make([]byte, size)
-	if n, err := f.ReadAt(b, 0); n < len(b) {
-		return nil, err
-	}
-	return b, nil
 }
 
 // setAside moves a damaged chunk out of the way, unless it has been put anew meanwhile.

@@ -18,20 +18,24 @@ func (s *Store) Through(gate Gate) Entrance { return Entrance{s, gate} }
 
 // Put is Store.Put.
 func (e Entrance) Put(b []byte) (Hash, error) {
+	c := checksumOf(b)
 	h := Sum(b)
 	if err := e.s.put(h, b, e.gate); err != nil {
 		return Hash{}, fmt.Errorf("put chunk: %w", err)
 	}
+	e.s.stampChunk(h, c)
 	return h, nil
 }
 
 // PutNamed is Store.PutNamed.
 func (e Entrance) PutNamed(h Hash, b []byte) error {
+	c := checksumOf(b)
 	if Sum(b) != h {
 		return fmt.Errorf("put chunk %v: %w", h, ErrContent)
 	}
 	if err := e.s.put(h, b, e.gate); err != nil {
 		return fmt.Errorf("put chunk %v: %w", h, err)
 	}
+	e.s.stampChunk(h, c)
 	return nil
 }

@@ -50,16 +50,17 @@ func (s *Store) TakeLost() []Hash {
 // disk to people looks whether it grows.
 func (s *Store) Reads() uint64 { return s.reads.Load() }
 
-// Verify reads a chunk from the disk itself, as far as the system allows, and
+// Verify reads a chunk from the disk itself, as far as the system allows, holds it against its name, and
 // returns its size in bytes. ErrMissing and ErrDamaged are those of Get.
 func (s *Store) Verify(h Hash) (size int64, err error) {
-	b, err := s.readFrom(h, dropCache)
+	b, err := s.readFrom(h, fromDisk)
 	if errors.Is(err, ErrDamaged) {
 		b, err = s.setAside(h)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("verify chunk %v: %w", h, err)
 	}
+	s.Recycle(b)
 	return int64(len(b)), nil
 }
 
@@ -131,23 +132,4 @@ func (s *Store) listed(i int) []Hash {
 		s.cfg.Logger.Warn("chunk folder unreadable", "dir", s.fanout[i].path, "err", err)
 	}
 	return hs
-}
-
-// readFrom reads a chunk; around is called before and after.
-func (s *Store) readFrom(h Hash, around func(vfs.File)) ([]byte, error) {
-	f, err := s.cfg.FS.OpenFile(s.folder(h).name(h), os.O_RDONLY)
-	if err != nil {
-		return nil, asMissing(err)
-	}
-	defer f.Close()
-	around(f)
-	defer around(f)
-	b, err := readAll(f, Size)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	if Sum(b) != h {
-		return nil, ErrDamaged
-	}
-	return b, nil
 }

@@ -15,10 +15,11 @@ import (
 // one Read, or follows the one before, the next is fetched. It holds up to two chunks and one listing in memory.
 // ReadAt is safe for concurrent use, beside Read too; Read and Seek belong to one caller at a time.
 type Reader struct {
-	c      Content
-	err    error // the Content is not valid
-	fetch  func(chunk.Hash) ([]byte, error)
-	cancel context.CancelFunc
+	c        Content
+	err      error // the Content is not valid
+	fetch    func(chunk.Hash) ([]byte, error)
+	cancel   context.CancelFunc
+	giveBack func([]byte)
 
 	off int64 // of the next Read
 
@@ -38,6 +39,7 @@ type load struct {
 	done  chan struct{}
 	b     []byte
 	err   error
+	users int // its fetching, the reads that look at b, and its place in loads; guarded by Reader.mu
 }
 
 var (
@@ -50,13 +52,19 @@ var (
 // what it gets. A chunk that get could not return is asked for again by the next Read. Ending ctx fails
 // reads that wait. Reading an invalid Content fails with ErrInvalid.
 func Open(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error)) *Reader {
+	return Borrow(ctx, c, get, func([]byte) {})
+}
+
+// Borrow is Open for a get whose buffers can serve again: giveBack gets each data chunk, once, when no read looks at it any more.
+func Borrow(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error), giveBack func([]byte)) *Reader {
 	ctx, cancel := context.WithCancel(ctx)
 	return &Reader{
-		c:      c,
-		err:    c.Validate(),
-		fetch:  func(h chunk.Hash) ([]byte, error) { return get(ctx, h) },
-		cancel: cancel,
-		listed: -1,
+		c:        c,
+		err:      c.Validate(),
+		fetch:    func(h chunk.Hash) ([]byte, error) { return get(ctx, h) },
+		cancel:   cancel,
+		giveBack: giveBack,
+		listed:   -1,
 	}
 }
 
@@ -67,7 +75,8 @@ func (r *Reader) Size() int64 { return r.c.Size }
 func (r *Reader) Close() error {
 	r.cancel()
 	r.mu.Lock()
-	r.closed, r.loads = true, nil
+	r.closed = true
+	r.keep(nil)
 	r.mu.Unlock()
 	r.wg.Wait()
 	return nil
@@ -123,24 +132,28 @@ func (r *Reader) readOnce(p []byte, off int64, ahead bool) (int, error) {
 	case len(r.c.Chunks) == 0:
 		return copy(p, r.c.Inline[off:]), nil
 	}
-	b, err := r.chunk(off/chunk.Size, ahead)
+	n, err := r.copyChunk(p, off, ahead)
 	if err != nil {
 		return 0, fmt.Errorf("read at %d: %w", off, err)
 	}
-	return copy(p, b[off%chunk.Size:]), nil
+	return n, nil
 }
 
-// chunk returns the i-th data chunk.
-func (r *Reader) chunk(i int64, ahead bool) ([]byte, error) {
-	l, err := r.start(i, ahead)
+// copyChunk copies from the data chunk in which off lies.
+func (r *Reader) copyChunk(p []byte, off int64, ahead bool) (int, error) {
+	l, err := r.start(off/chunk.Size, ahead)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	<-l.done
-	return l.b, l.err
+	defer r.leave(l)
+	if <-l.done; l.err != nil {
+		return 0, l.err
+	}
+	return copy(p, l.b[off%chunk.Size:]), nil
 }
 
 // start finds or begins the load of the i-th chunk, and of the next when ahead, and forgets others.
+// The caller leaves it.
 func (r *Reader) start(i int64, ahead bool) (*load, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,8 +170,34 @@ func (r *Reader) start(i int64, ahead bool) (*load, error) {
 			keep = append(keep, r.find(i+1))
 		}
 	}
-	r.loads = keep
+	l.users++
+	r.keep(keep)
 	return l, nil
+}
+
+// keep has the Reader hold these loads, and no others. Callers hold mu.
+func (r *Reader) keep(loads []*load) {
+	for _, l := range loads {
+		l.users++
+	}
+	for _, l := range r.loads {
+		r.release(l)
+	}
+	r.loads = loads
+}
+
+// leave ends one use of a load.
+func (r *Reader) leave(l *load) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.release(l)
+}
+
+// release is leave for who holds mu.
+func (r *Reader) release(l *load) {
+	if l.users--; l.users == 0 && l.b != nil {
+		r.giveBack(l.b)
+	}
 }
 
 // find returns the load of the i-th chunk and begins it when there is none.
@@ -166,9 +205,10 @@ func (r *Reader) find(i int64) *load {
 	if l := r.lookup(i); l != nil {
 		return l
 	}
-	l := &load{index: i, done: make(chan struct{})}
+	l := &load{index: i, done: make(chan struct{}), users: 1}
 	r.wg.Go(func() {
 		defer close(l.done)
+		defer r.leave(l)
 		l.b, l.err = r.load(i)
 	})
 	return l

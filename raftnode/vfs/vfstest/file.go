@@ -20,10 +20,11 @@ type inode struct {
 	lost    map[int][]byte   // per sector that a failed sync gave up: what is on the disk
 	size    int              // as of the last sync
 	when    time.Time        // of the last write
+	label   []byte           // it outlives a power cut, also where the content does not
 }
 
 func (n *inode) clone() *inode {
-	c := &inode{data: slices.Clone(n.data), written: slices.Clone(n.written), old: map[int][][]byte{}, lost: maps.Clone(n.lost), size: n.size, when: n.when}
+	c := &inode{data: slices.Clone(n.data), written: slices.Clone(n.written), old: map[int][][]byte{}, lost: maps.Clone(n.lost), size: n.size, when: n.when, label: n.label}
 	for s, v := range n.old {
 		c.old[s] = slices.Clone(v) // the contents themselves never change
 	}
@@ -307,6 +308,24 @@ func (f *file) Written() (time.Time, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	return f.node.when, f.ready("stat", false)
+}
+
+// Label implements vfs.Labelled.
+func (f *file) Label() []byte {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	return slices.Clone(f.node.label)
+}
+
+// SetLabel implements vfs.Labelled. It counts as no operation, and takes no room.
+func (f *file) SetLabel(b []byte) error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	err := f.ready("label", false)
+	if err == nil {
+		f.node.label = slices.Clone(b)
+	}
+	return err
 }
 
 // Close ends the handle; it syncs nothing.
