@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"redhen/appliance/home"
 	"redhen/appliance/marriage"
 	"redhen/appliance/parting"
+	"redhen/appliance/pour"
 	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/appliance/status"
@@ -265,7 +265,7 @@ func (s *server) file(w http.ResponseWriter, r *http.Request) {
 	defer f.Close()
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(f.Info().Size, 10))
-	if _, err := io.Copy(w, f); err != nil && r.Context().Err() == nil {
+	if _, err := pour.Copy(w, f, f.Info().Size); err != nil && r.Context().Err() == nil {
 		s.Logger.Warn("local read broke off", "err", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"redhen/appliance/kind"
+	"redhen/appliance/pour"
 	"redhen/appliance/space"
 )
 
@@ -46,7 +47,7 @@ func (q *request) send() error {
 	head.Set("X-Content-Type-Options", "nosniff")
 	w := &lateWriter{ResponseWriter: q.w}
 	body := &watchedFile{ReadSeeker: f}
-	http.ServeContent(w, q.r, "", info.ModTime, body)
+	pour.Content(w, q.r, info.ModTime, body)
 	if body.err != nil && !w.sent {
 		for _, h := range []string{"ETag", "Content-Length", "Content-Range", "Last-Modified", "Accept-Ranges"} {
 			head.Del(h)

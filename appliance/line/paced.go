@@ -10,6 +10,9 @@ import (
 // deaf is how long a visitor may take no byte; then they lose their place.
 const deaf = time.Minute
 
+// homeSlice is slice for a visitor in the house, who waits for no turn: each write costs a system call.
+const homeSlice = 256 << 10
+
 // Pace has an answer go out at the pace of visitors, and only while holds, which is asked once a second,
 // returns nil. Its error is ErrSpent.
 func (l *Line) Pace(w http.ResponseWriter, r *http.Request, holds func() error) (http.ResponseWriter, error) {
@@ -17,7 +20,11 @@ func (l *Line) Pace(w http.ResponseWriter, r *http.Request, holds func() error) 
 	if outside && l.Month().Spent() {
 		return w, ErrSpent
 	}
-	return &paced{w, r.Context(), func(ctx context.Context, n int) error {
+	part := homeSlice
+	if outside {
+		part = slice
+	}
+	return &paced{w, r.Context(), part, func(ctx context.Context, n int) error {
 		if time.Since(looked) >= time.Second {
 			if err := holds(); err != nil {
 				return err
@@ -35,6 +42,7 @@ func (l *Line) Pace(w http.ResponseWriter, r *http.Request, holds func() error) 
 type paced struct {
 	http.ResponseWriter
 	request context.Context
+	slice   int // bytes
 	turn    func(ctx context.Context, n int) error
 }
 
@@ -43,7 +51,7 @@ func (p *paced) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
 // Write sends slice by slice.
 func (p *paced) Write(b []byte) (sent int, err error) {
-	for part := range slices.Chunk(b, slice) {
+	for part := range slices.Chunk(b, p.slice) {
 		if err := p.turn(p.request, len(part)); err != nil {
 			return sent, err
 		}

@@ -37,7 +37,7 @@ func (s sites) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 		return
 	}
 	a := &answer{line: s.line, visit: v}
-	a.paced = paced{w, r.Context(), a.turn}
+	a.paced = paced{w, r.Context(), slice, a.turn}
 	defer a.leave()
 	if err := a.enter(r); err != nil {
 		a.refuse(err)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/pour"
 	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/raftnode/directory"
@@ -97,7 +98,7 @@ func (a answer) send(w http.ResponseWriter, r *http.Request, v site.Visit) {
 			r = r.Clone(r.Context())
 			r.Header.Del("Range")
 		}
-		http.ServeContent(w, r, "", time.Time{}, content)
+		pour.Content(w, r, time.Time{}, content)
 		return
 	}
 	if a.status == http.StatusMethodNotAllowed {

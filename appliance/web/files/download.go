@@ -1,11 +1,11 @@
 package files
 
 import (
-	"net/http"
 	"net/url"
 	"strings"
 
 	"redhen/appliance/kind"
+	"redhen/appliance/pour"
 	"redhen/appliance/space"
 	"redhen/provision/alphabet"
 	"redhen/raftnode/catalog"
@@ -57,7 +57,7 @@ func (q *request) download() error {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("Cache-Control", "private, no-cache")
 	h.Set("ETag", info.ETag())
-	http.ServeContent(q.W, q.R, "", info.ModTime, file)
+	pour.Content(q.W, q.R, info.ModTime, file)
 	return nil
 }
 

@@ -6,10 +6,15 @@ package parcel
 
 import (
 	"archive/zip"
+	"bufio"
 	"compress/flate"
 	"io"
 	"time"
 )
+
+// gathered is how many bytes go out at once. Package zip takes a buffer that it is given for its own, and flushes it;
+// with its own of 4 KiB each block of deflate costs several system calls.
+const gathered = 256 << 10
 
 // Writer writes one zip. It is for one caller at a time.
 type Writer struct {
@@ -26,7 +31,7 @@ type Writer struct {
 // New returns a Writer to w.
 func New(w io.Writer) *Writer {
 	z := &Writer{line: &line{w: w}, flat: map[bool]*flate.Writer{}, dropped: map[int]bool{}}
-	z.zip, z.top = zip.NewWriter(z.line), &Folder{z: z}
+	z.zip, z.top = zip.NewWriter(bufio.NewWriterSize(z.line, gathered)), &Folder{z: z}
 	z.zip.RegisterCompressor(zip.Deflate, z.compressor)
 	return z
 }

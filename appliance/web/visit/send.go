@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"redhen/appliance/kind"
 	"redhen/appliance/link"
 	"redhen/appliance/photos"
+	"redhen/appliance/pour"
 	"redhen/appliance/space"
 	"redhen/appliance/veil"
 	"redhen/appliance/web/gallery"
@@ -134,7 +134,7 @@ func (v *visit) get() error {
 		if h.Set("Cache-Control", "private, no-cache"); out.Tag != "" {
 			h.Set("ETag", out.Tag)
 		}
-		http.ServeContent(v.W, v.R, "", time.Time{}, out)
+		pour.Content(v.W, v.R, time.Time{}, out)
 		return nil
 	})
 }
