@@ -151,6 +151,9 @@ func (s *Space) list(ctx context.Context, kind readKind, path, after string, lim
 		if err != nil {
 			return nil, err
 		}
+		if list == nil && !r.More {
+			return r.Entries, nil
+		}
 		list = append(list, r.Entries...)
 		if !r.More || len(list) >= limit {
 			return list, nil

@@ -15,7 +15,7 @@ import (
 // header of two ETags at 200 bytes.
 func tagOf(id catalog.WriteID) string {
 	key := id.Box.PublicKey()
-	if ident.BoxIDOf(key) != id.Box {
+	if key == nil {
 		return id.String() // no box of ours; it is a name in a test
 	}
 	b := binary.BigEndian.AppendUint64(key[:len(key):len(key)], id.Inc)

@@ -201,12 +201,15 @@ func (f *FS) List(ctx context.Context, p string) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []Info
-	err = f.each(ctx, p, func(e catalog.Entry) error {
+	entries, err := f.entries(ctx, p)
+	if err != nil {
+		return nil, fromStore(err)
+	}
+	all := slices.Grow([]Info(nil), len(entries))
+	for _, e := range entries {
 		all = append(all, infoOf(Join(p, e.Name), e))
-		return nil
-	})
-	return all, err
+	}
+	return all, nil
 }
 
 // page is how many entries are read at once.
@@ -232,7 +235,12 @@ func (f *FS) entries(ctx context.Context, p string) (all []catalog.Entry, err er
 	rules, err := f.cfg.Store.Rules(ctx)
 	for from := ""; err == nil; err = ctx.Err() {
 		more, err := f.cfg.Store.List(ctx, p[1:], from, page)
-		if all = append(all, more...); err != nil || len(all) < page {
+		if all == nil {
+			all = more
+		} else {
+			all = append(all, more...)
+		}
+		if err != nil || len(all) < page {
 			return all, err
 		}
 		now, err := f.cfg.Store.Rules(ctx)

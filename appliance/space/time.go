@@ -23,8 +23,10 @@ const MadeProp = "redhen:made"
 
 // Made returns when a file was made, as its program said or as it came here.
 func (i Info) Made() time.Time {
-	if ms, err := strconv.ParseInt(string(i.Props[MadeProp]), 10, 64); err == nil {
-		return time.UnixMilli(ms)
+	if said, ok := i.Props[MadeProp]; ok {
+		if ms, err := strconv.ParseInt(string(said), 10, 64); err == nil {
+			return time.UnixMilli(ms)
+		}
 	}
 	return i.Created
 }
@@ -52,8 +54,8 @@ func CanKeep(t time.Time) bool { return t.After(firstTime) && t.Before(lastTime)
 
 // ownTime returns the time of an entry as its author's program said it.
 func ownTime(e catalog.Entry) time.Time {
-	stored, own, _ := strings.Cut(string(e.Props[timeProp]), " ")
-	if stored == strconv.FormatInt(e.ModTime, 10) {
+	stored, own, ok := strings.Cut(string(e.Props[timeProp]), " ")
+	if ok && stored == strconv.FormatInt(e.ModTime, 10) {
 		if ms, err := strconv.ParseInt(own, 10, 64); err == nil && CanKeep(time.UnixMilli(ms)) {
 			return time.UnixMilli(ms)
 		}

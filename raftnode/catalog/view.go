@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
@@ -203,6 +204,9 @@ func (v View) list(rows iter.Seq2[[]byte, []byte], limit int) (list []Entry) {
 		if len(list) >= limit {
 			break
 		}
+		if len(list) == cap(list) { // entries are large: append would copy a thousand of them four times over
+			list = slices.Grow(list, min(7*len(list)+16, limit-len(list)))
+		}
 		list = append(list, v.listed(e))
 	}
 	return list
@@ -216,9 +220,9 @@ func (v View) entries(dir NodeID) iter.Seq[Entry] {
 // entriesOf reads rows of tableNames, but for the root's own, which has the empty name.
 func entriesOf(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
+		var e Entry
 		for k, b := range rows {
-			var e Entry
-			if decode(k, b, &e); e.Name != "" && !yield(e) {
+			if e = decodeEntry(k, b, &e); e.Name != "" && !yield(e) {
 				return
 			}
 		}
