@@ -3,7 +3,6 @@ package dav
 import (
 	"bytes"
 	"encoding/xml"
-	"maps"
 	"math"
 	"net/http"
 	"strconv"
@@ -90,24 +89,22 @@ func (d *dateWish) take(kind dateKind, p webdav.Property) bool {
 	return ok
 }
 
-// datesNow gives stored dates the value that they have now: whoever wrote the file since
+// dateNow gives a stored date the value that it has now: whoever wrote the file since
 // need not have known that a program had stored its time by this name, too.
-func datesNow(props map[xml.Name]webdav.Property, info space.Info) {
-	for name, p := range maps.Clone(props) {
-		t := info.ModTime
-		switch dateOf(name) {
-		case noDate:
-			continue
-		case made:
-			t = info.Made()
-		}
-		text := t.UTC().Format(http.TimeFormat)
-		if _, seconds := parseSeconds(strings.TrimSpace(string(p.InnerXML))); seconds {
-			text = strconv.FormatInt(t.Unix(), 10)
-		}
-		p.InnerXML = []byte(text)
-		props[name] = p
+func dateNow(p webdav.Property, info *space.Info) webdav.Property {
+	t := info.ModTime
+	switch dateOf(p.XMLName) {
+	case noDate:
+		return p
+	case made:
+		t = info.Made()
 	}
+	text := t.UTC().Format(http.TimeFormat)
+	if _, seconds := parseSeconds(strings.TrimSpace(string(p.InnerXML))); seconds {
+		text = strconv.FormatInt(t.Unix(), 10)
+	}
+	p.InnerXML = []byte(text)
+	return p
 }
 
 // withSettable has the library read what sets a time.

@@ -131,6 +131,9 @@ func (li *lockInfo) owner() string {
 }
 
 func escapeXML(s string) string {
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' || r == '&' || r == '<' || r == '>' || r == '"' }) {
+		return s
+	}
 	var b strings.Builder
 	xml.EscapeText(&b, []byte(s)) // a Builder never fails
 	return b.String()

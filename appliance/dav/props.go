@@ -2,10 +2,8 @@ package dav
 
 import (
 	"encoding/xml"
-	"io/fs"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,68 +13,17 @@ import (
 	"redhen/appliance/space"
 )
 
-// An entry is a file or directory whose properties are asked for or set. It is a
-// webdav.File without bytes.
-type entry struct {
-	tree     *tree
-	info     space.Info
-	children []*entry
-}
-
-var _ webdav.DeadPropsHolder = (*entry)(nil)
-
-// Close does nothing.
-func (e *entry) Close() error { return nil }
-
-// Read has no bytes.
-func (e *entry) Read([]byte) (int, error) { return 0, os.ErrPermission }
-
-// Seek has no bytes.
-func (e *entry) Seek(int64, int) (int64, error) { return 0, os.ErrPermission }
-
-// Write is not possible.
-func (e *entry) Write([]byte) (int, error) { return 0, os.ErrPermission }
-
-// Stat returns what is known.
-func (e *entry) Stat() (fs.FileInfo, error) { return fileInfo{e.info}, nil }
-
-// Readdir returns all children, whatever the count.
-func (e *entry) Readdir(int) ([]fs.FileInfo, error) {
-	infos := make([]fs.FileInfo, len(e.children))
-	for i, c := range e.children {
-		infos[i] = fileInfo{c.info}
+// storedProps returns the properties that programs have set, by their names.
+func storedProps(info *space.Info) (list []webdav.Property) {
+	if len(info.Props) == 0 {
+		return nil
 	}
-	return infos, nil
-}
-
-// DeadProps returns the stored properties, and those live ones that the library
-// leaves out: locks, creation date, quota, the ETag of a folder.
-func (e *entry) DeadProps() (map[xml.Name]webdav.Property, error) {
-	if err := e.tree.about(); err != nil {
-		return nil, err
-	}
-	all := map[xml.Name]webdav.Property{}
-	for key, value := range e.info.Props {
-		if p, ok := decodeProp(key, value); ok {
-			all[p.XMLName] = p
+	for _, key := range slices.Sorted(maps.Keys(info.Props)) {
+		if p, ok := decodeProp(key, info.Props[key]); ok {
+			list = append(list, dateNow(p, info))
 		}
 	}
-	datesNow(all, e.info)
-	live := map[string]string{"lockdiscovery": e.tree.locked(e.info.Path)}
-	if t := e.info.Made(); !t.IsZero() {
-		live["creationdate"] = t.UTC().Format("2006-01-02T15:04:05Z")
-	}
-	if e.info.Dir {
-		maps.Copy(live, e.tree.quota())
-		if tag := e.info.ETag(); tag != "" {
-			live["getetag"] = tag
-		}
-	}
-	for name, value := range live {
-		n := xml.Name{Space: "DAV:", Local: name}
-		all[n] = webdav.Property{XMLName: n, InnerXML: []byte(value)}
-	}
-	return all, nil
+	return list
 }
 
 // Patch stores changed properties, all or none.
@@ -91,8 +38,8 @@ func (e *entry) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
 	if c.refused {
 		return c.answer(webdav.StatusFailedDependency, ""), nil
 	}
-	q := e.tree.q
-	a, err := q.fs.SetTime(q.r.Context(), q.path, c.props, c.dates.modified, e.tree.opt)
+	q := e.q
+	a, err := q.fs.SetTime(q.r.Context(), q.path, c.props, c.dates.modified, e.opt)
 	if err != nil {
 		t := space.ExplainIn(q.words(), err)
 		return c.answer(t.Status, t.String()), nil
