@@ -60,7 +60,8 @@ func (l listing) davProp(i mounts.Entry, name string) (string, bool) {
 	case "displayname":
 		return davxml.Text(cmp.Or(i.Name, l.who.Login)), true
 	case "getetag":
-		return davxml.Text(i.ETag()), i.ETag() != ""
+		tag := i.ETag()
+		return davxml.Text(tag), tag != ""
 	case "getlastmodified":
 		return i.ModTime.UTC().Format(http.TimeFormat), true
 	case "creationdate":

@@ -16,6 +16,7 @@ type Answer struct {
 	out      *bufio.Writer
 	asked    Asked
 	prefixes map[string]string // by namespace
+	missing  []xml.Name        // of the last response; its room serves the next
 }
 
 // Begin answers 207. The names beyond those asked for are all others that Statuses will be given.
@@ -54,7 +55,7 @@ func (a *Answer) Response(path string, usual []xml.Name, props Props) {
 	if !named {
 		names = usual
 	}
-	var missing []xml.Name
+	missing := a.missing[:0]
 	a.write("<d:response>", Href(path), "<d:propstat><d:prop>")
 	for _, n := range names {
 		switch value, ok := props(n); {
@@ -66,8 +67,9 @@ func (a *Answer) Response(path string, usual []xml.Name, props Props) {
 			missing = append(missing, n)
 		}
 	}
-	a.write("</d:prop>", status(http.StatusOK), "</d:propstat>")
+	a.write("</d:prop><d:status>HTTP/1.1 200 OK</d:status></d:propstat>")
 	a.propstat(Status{http.StatusNotFound, missing})
+	a.missing = missing
 	a.write("</d:response>")
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 )
 
 // The namespaces that have a fixed prefix.
@@ -40,30 +41,49 @@ func Name(space, local string) xml.Name { return xml.Name{Space: space, Local: l
 // Text returns s as it stands in XML. Carriage returns survive the reading; what XML cannot carry becomes U+FFFD.
 func Text(s string) string {
 	var b strings.Builder
-	b.Grow(len(s))
-	for _, r := range s {
-		switch {
-		case r == '&':
-			b.WriteString("&amp;")
-		case r == '<':
-			b.WriteString("&lt;")
-		case r == '>':
-			b.WriteString("&gt;")
-		case r == '"':
-			b.WriteString("&quot;")
-		case r == '\r':
-			b.WriteString("&#13;")
-		case r < ' ' && r != '\t' && r != '\n', r == 0xfffe, r == 0xffff:
-			b.WriteRune('\ufffd')
-		default:
-			b.WriteRune(r)
+	done := 0 // so many bytes of s are in b
+	for i, r := range s {
+		if other := standIn(r); other != "" {
+			_, size := utf8.DecodeRuneInString(s[i:])
+			if done == 0 {
+				b.Grow(len(s) + 2*len(other)) // quotes come in pairs
+			}
+			b.WriteString(s[done:i])
+			b.WriteString(other)
+			done = i + size
 		}
 	}
+	if done == 0 {
+		return s
+	}
+	b.WriteString(s[done:])
 	return b.String()
+}
+
+// standIn returns what is written for a letter that cannot stand for itself.
+func standIn(r rune) string {
+	switch {
+	case r > '>' && r < utf8.RuneError:
+		return ""
+	case r == '&':
+		return "&amp;"
+	case r == '<':
+		return "&lt;"
+	case r == '>':
+		return "&gt;"
+	case r == '"':
+		return "&quot;"
+	case r == '\r':
+		return "&#13;"
+	case r < ' ' && r != '\t' && r != '\n', utf8.RuneError <= r && r <= 0xffff:
+		return "\ufffd"
+	}
+	return ""
 }
 
 // Href returns the element that names a path of this server.
 func Href(path string) string {
 	escaped := (&url.URL{Path: path}).EscapedPath()
-	return "<d:href>" + strings.NewReplacer("&", "%26", "+", "%2B").Replace(escaped) + "</d:href>" // some apps read + as a space
+	escaped = strings.ReplaceAll(escaped, "+", "%2B") // some apps read it as a space
+	return "<d:href>" + strings.ReplaceAll(escaped, "&", "%26") + "</d:href>"
 }

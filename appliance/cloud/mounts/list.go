@@ -41,7 +41,7 @@ func (m Mount) List(ctx context.Context, p string, w Wish) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []Entry{m.Entry(info)}
+	list := append(make([]Entry, 0, 1+len(members)), m.Entry(info))
 	for _, info := range members {
 		list = append(list, m.Entry(info))
 	}
