@@ -28,6 +28,7 @@ var files embed.FS
 // Words are all texts in one language. They never change; nil is English.
 type Words struct {
 	lang  string
+	tag   language.Tag
 	texts map[string]string
 	rest  *Words // says what is missing; nil: nobody
 }
@@ -85,7 +86,7 @@ func lines(lang string) string {
 // Parse reads lines of "key = text"; # begins a comment. lang is the language's code,
 // such as "en".
 func Parse(lang, file string) (*Words, error) {
-	w := &Words{lang: lang, texts: map[string]string{}}
+	w := &Words{lang: lang, tag: language.Make(lang), texts: map[string]string{}}
 	for i, line := range strings.Split(file, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -141,7 +142,7 @@ func (w *Words) form(n int) string {
 	if n < 0 {
 		return ""
 	}
-	return [...]string{plural.Zero: ".zero", plural.One: ".one", plural.Two: ".two", plural.Few: ".few", plural.Many: ".many"}[plural.Cardinal.MatchPlural(language.Make(w.lang), n, 0, 0, 0, 0)]
+	return [...]string{plural.Zero: ".zero", plural.One: ".one", plural.Two: ".two", plural.Few: ".few", plural.Many: ".many"}[plural.Cardinal.MatchPlural(w.tag, n, 0, 0, 0, 0)]
 }
 
 // Say returns a text with its {names} filled in from pairs of name and value. With
@@ -149,32 +150,68 @@ func (w *Words) form(n int) string {
 // .few and .many in languages that have them. A key without a text is returned as it is. A
 // {place} is the box and the house, as Place names them.
 func (w *Words) Say(key string, pairs ...any) string {
-	var fill []string
+	fill := make([]string, 0, 8)
 	count := none
 	for i := 0; i+1 < len(pairs); i += 2 {
-		name, value := fmt.Sprint(pairs[i]), alphabet.Within(fmt.Sprint(pairs[i+1]))
-		if n, err := strconv.Atoi(value); name == "n" && err == nil {
-			count = n
+		name, value := textOf(pairs[i]), alphabet.Within(textOf(pairs[i+1]))
+		if name == "n" {
+			if n, err := strconv.Atoi(value); err == nil {
+				count = n
+			}
 		}
-		fill = append(fill, "{"+name+"}", value)
+		fill = append(fill, name, value)
 	}
 	text, ok := w.find(key, count)
 	if !ok {
 		return key
 	}
 	if strings.Contains(text, "{place}") {
-		fill = append(fill, "{place}", w.Place(filled(fill, "{box}"), filled(fill, "{house}")))
+		box, _ := filled(fill, "box")
+		house, _ := filled(fill, "house")
+		fill = append(fill, "place", w.Place(box, house))
 	}
-	return strings.NewReplacer(fill...).Replace(text)
+	return fillIn(text, fill)
 }
 
-func filled(fill []string, name string) string {
+func textOf(value any) string {
+	if s, ok := value.(string); ok {
+		return s
+	}
+	return fmt.Sprint(value)
+}
+
+// fillIn puts values in the place of their {names}. Braces in a value, and around other names, stay.
+func fillIn(text string, fill []string) string {
+	var b strings.Builder
+	for len(fill) > 0 {
+		before, rest, opens := strings.Cut(text, "{")
+		name, after, closes := strings.Cut(rest, "}")
+		if !opens || !closes {
+			break
+		}
+		value, ok := filled(fill, name)
+		if !ok {
+			value, after = "{", rest
+		}
+		b.Grow(len(text) + len(value))
+		b.WriteString(before)
+		b.WriteString(value)
+		text = after
+	}
+	if b.Len() == 0 {
+		return text
+	}
+	b.WriteString(text)
+	return b.String()
+}
+
+func filled(fill []string, name string) (value string, ok bool) {
 	for i := 0; i < len(fill); i += 2 {
 		if fill[i] == name {
-			return fill[i+1]
+			return fill[i+1], true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // Place names a box and its house. The only box of a house bears its name, which is then

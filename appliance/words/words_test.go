@@ -43,7 +43,9 @@ func TestForms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	polish.rest = &Words{lang: "en", texts: map[string]string{"egg": "{n} eggs", "egg.one": "one egg", "box": "{n} boxes", "box.one": "one box"}}
+	if polish.rest, err = Parse("en", "egg = {n} eggs\negg.one = one egg\nbox = {n} boxes\nbox.one = one box"); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		key  string
 		n    int
@@ -103,5 +105,12 @@ func TestASecondLanguage(t *testing.T) {
 	}
 	if In(With(context.Background(), german)) != german || In(context.Background()) != English() {
 		t.Error("the language of a context")
+	}
+}
+
+func TestBracesInAValueAndAroundOtherNamesStay(t *testing.T) {
+	w, err := Parse("en", "a = {x}{y} {other} {{x}} {")
+	if got, want := w.Say("a", "x", "", "y", "{x}"), "{x} {other} {} {"; err != nil || got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

@@ -59,15 +59,15 @@ func (p place) order() order {
 
 // sortList sorts a list: folders, files, and at the end what computers left for themselves.
 func sortList(list []space.Info, by order) {
-	alphabet.Sort(list, func(i space.Info) string { return i.Name })
 	type ranked struct {
 		group    int
 		value    int64 // the larger comes first
 		alphabet int
+		from     int // its place in list, whose elements are too large to be moved about
 	}
 	ranks := make([]ranked, len(list))
 	for i, info := range list {
-		ranks[i] = ranked{group: groupOf(info), alphabet: i}
+		ranks[i] = ranked{group: groupOf(info), from: i}
 		switch {
 		case info.Dir:
 		case by == byTime:
@@ -76,14 +76,17 @@ func sortList(list []space.Info, by order) {
 			ranks[i].value = info.Size
 		}
 	}
+	alphabet.Sort(ranks, func(r ranked) string { return list[r.from].Name })
+	for i := range ranks {
+		ranks[i].alphabet = i
+	}
 	slices.SortFunc(ranks, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value), cmp.Compare(a.alphabet, b.alphabet))
 	})
-	sorted := make([]space.Info, len(list))
+	unsorted := slices.Clone(list)
 	for i, r := range ranks {
-		sorted[i] = list[r.alphabet]
+		list[i] = unsorted[r.from]
 	}
-	copy(list, sorted)
 }
 
 // groupOf is 0 for folders, 1 for files, 2 for leftovers.
@@ -103,6 +106,7 @@ type filesBody struct {
 	Crumbs                    []crumb
 	Lines                     []line
 	Left                      []line // leftovers, which are folded away
+	Rows                      *rows  // writes both
 	Query                     string // what was searched for
 	More                      bool   // there may be more than was found
 	Where                     whereBody
@@ -145,6 +149,7 @@ func (p place) folder() (filesBody, error) {
 	body := filesBody{Space: p.space, URL: p.urlOf("/files", p.path), Removed: p.urlOf("/removed", ""), Crumbs: p.crumbs(),
 		Zip: p.urlOf("/zip", p.path), Begin: p.urlOf("/upload", p.path), In: p.path, Where: p.where(),
 		Shared: p.shared(), Fixed: p.fs.ReadOnly(), Shows: p.cfg.Albums != nil && p.site == nil, Site: p.site, ToSite: p.toSite()}
+	body.Rows = &rows{q: p.Request, icons: map[string]string{}}
 	_, name := space.Split(p.path)
 	if body.Name = alphabet.Shown(name); name == "" {
 		body.Name = p.top()
@@ -165,7 +170,9 @@ func (p place) folder() (filesBody, error) {
 	}
 	at := p.turn(list, &body)
 	body.More = more && at+maxLines >= len(list)
-	for _, info := range list[at:min(at+maxLines, len(list))] {
+	shown := list[at:min(at+maxLines, len(list))]
+	body.Lines = make([]line, 0, len(shown))
+	for _, info := range shown {
 		l := p.line(info, body.Query != "")
 		if l.Page = body.Page; body.Query == "" {
 			l.Folder, l.Picked = body.URL, body.Pick && asked.Get("pick") == info.Name
