@@ -38,7 +38,7 @@ func config(dir string) Config {
 }
 
 // runBox runs a box until the test ends.
-func runBox(t *testing.T, dir string, change ...func(*Config)) *box {
+func runBox(t testing.TB, dir string, change ...func(*Config)) *box {
 	t.Helper()
 	cfg := config(dir)
 	for _, c := range change {
@@ -56,7 +56,7 @@ func runBox(t *testing.T, dir string, change ...func(*Config)) *box {
 }
 
 // stop ends the box; it may be called twice.
-func (b *box) stop(t *testing.T) {
+func (b *box) stop(t testing.TB) {
 	t.Helper()
 	b.end()
 	select {
@@ -70,7 +70,7 @@ func (b *box) stop(t *testing.T) {
 	}
 }
 
-func (b *box) found(t *testing.T) {
+func (b *box) found(t testing.TB) {
 	t.Helper()
 	err := b.Circle().Found(t.Context(), "Hens", circle.Place{House: "Mill Lane", Box: "hen"}, circle.Person{Login: "anna", Password: password})
 	if err != nil {

@@ -1,0 +1,141 @@
+package appliance
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"redhen/raftnode/chunk"
+)
+
+// asker is anna at a box on the loopback: her programs, and her browser.
+type asker struct {
+	b      *testing.B
+	box    *box
+	client *http.Client
+	buffer []byte
+}
+
+func newAsker(b *testing.B) *asker {
+	jar, _ := cookiejar.New(nil) // never fails
+	a := &asker{b, runBox(b, b.TempDir()), &http.Client{Jar: jar}, make([]byte, 1<<20)}
+	a.box.found(b)
+	login := url.Values{"login": {"anna"}, "password": {password}, "to": {"/me"}}
+	a.ask("POST", "/login", strings.NewReader(login.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	return a
+}
+
+// ask reads a whole answer, and returns its length.
+func (a *asker) ask(method, path string, body io.Reader, header ...string) int64 {
+	r, err := http.NewRequest(method, "http://"+a.box.Addr()+path, body)
+	if err != nil {
+		a.b.Fatal(err)
+	}
+	r.SetBasicAuth("anna", password)
+	r.Header.Set("Origin", "http://"+r.Host)
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	res, err := a.client.Do(r)
+	if err != nil {
+		a.b.Fatal(err)
+	}
+	defer res.Body.Close()
+	n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, res.Body, a.buffer)
+	if err != nil || res.StatusCode >= 300 || res.Request.URL.Path == "/login" {
+		a.b.Fatalf("%s %s: %s at %s, %v", method, path, res.Status, res.Request.URL.Path, err)
+	}
+	return n
+}
+
+// processor runs the loop of a benchmark, and returns the processor time of one turn, without that of the thread which asks.
+func processor(b *testing.B, turn func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	used := func(who int) time.Duration {
+		var u syscall.Rusage
+		if err := syscall.Getrusage(who, &u); err != nil {
+			b.Fatal(err)
+		}
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	b.ReportAllocs()
+	before := used(syscall.RUSAGE_SELF) - used(syscall.RUSAGE_THREAD)
+	for b.Loop() {
+		turn()
+	}
+	return (used(syscall.RUSAGE_SELF) - used(syscall.RUSAGE_THREAD) - before) / time.Duration(b.N)
+}
+
+// BenchmarkThousandNames lists a folder of 1,000 photos at each door of a whole box.
+func BenchmarkThousandNames(b *testing.B) {
+	a := newAsker(b)
+	a.ask("MKCOL", "/dav/anna/Summer", nil)
+	for i := range 1000 {
+		a.ask("PUT", fmt.Sprintf("/dav/anna/Summer/IMG_%04d.jpg", i), strings.NewReader(strings.Repeat("x", 1000+i)), "X-OC-Mtime", fmt.Sprint(1_600_000_000+i*9000))
+	}
+	for _, door := range [][3]string{
+		{"dav", "PROPFIND", "/dav/anna/Summer/"},
+		{"apps", "PROPFIND", "/remote.php/dav/files/anna/Summer/"},
+		{"page", "GET", "/files/anna/Summer"},
+		{"picking", "GET", "/files/anna/Summer?pick"},
+	} {
+		b.Run(door[0], func(b *testing.B) {
+			var n int64
+			took := processor(b, func() { n = a.ask(door[1], door[2], nil, "Depth", "1") })
+			b.ReportMetric(took.Seconds()*1000, "cpu-ms/op")
+			b.ReportMetric(float64(n), "answer-B")
+		})
+	}
+}
+
+// film returns bytes in which no chunk is like another.
+func film(size int) []byte {
+	b := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(b)
+	return b
+}
+
+// BenchmarkDownload is the processor time for a gigabyte. GODEBUG=cpu.sha=off plays a Raspberry Pi 4.
+func BenchmarkDownload(b *testing.B) {
+	a := newAsker(b)
+	a.ask("MKCOL", "/dav/anna/Films", nil)
+	a.ask("PUT", "/dav/anna/Films/film.mp4", bytes.NewReader(film(200<<20)))
+	a.ask("PUT", "/dav/anna/photo.jpg", bytes.NewReader(film(3_500_000)))
+	for _, door := range [][2]string{
+		{"dav", "/dav/anna/Films/film.mp4"},
+		{"apps", "/remote.php/dav/files/anna/Films/film.mp4"},
+		{"page", "/get/anna/Films/film.mp4"},
+		{"zip", "/zip/anna/Films"},
+		{"photo", "/dav/anna/photo.jpg"},
+	} {
+		b.Run(door[0], func(b *testing.B) {
+			var n int64
+			took := processor(b, func() { n = a.ask("GET", door[1], nil) })
+			b.ReportMetric(took.Seconds()/float64(n)*1e9, "cpu-s/GB")
+		})
+	}
+}
+
+// BenchmarkUpload is the same for a gigabyte that is new to the box. The client's writing is counted, too.
+func BenchmarkUpload(b *testing.B) {
+	a, body, turn := newAsker(b), film(100<<20), uint64(0)
+	took := processor(b, func() {
+		turn++
+		for at := 0; at < len(body); at += chunk.Size {
+			binary.BigEndian.PutUint64(body[at:], turn)
+		}
+		a.ask("PUT", fmt.Sprintf("/dav/anna/%d.mp4", turn), bytes.NewReader(body))
+	})
+	b.ReportMetric(took.Seconds()/float64(len(body))*1e9, "cpu-s/GB")
+}
