@@ -62,7 +62,8 @@ func (c circle) silence(t *testing.T, login string, rest time.Duration) time.Dur
 	}
 	time.Sleep(rest)
 	c.Silence(leader.public, true)
-	waited := took(func() { must(t, p.at(c.other(leader, 1+rand.N(2))).putKept("next", noise(100))) })
+	d := p.at(c.other(leader, 1+rand.N(2)))
+	waited := took(func() { soon(t, func() error { return d.putKept("next", noise(100)) }) })
 	c.Silence(leader.public, false)
 	c.settle(t)
 	return waited
