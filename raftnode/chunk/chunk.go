@@ -82,7 +82,7 @@ type Store struct {
 	leases  leases
 }
 
-// Open opens the store and clears away what a crash left half-written.
+// Open opens the store. It lists no folder: what a crash left half-written goes with Count, or the first chunk put beside it.
 func Open(cfg Config) (*Store, error) {
 	if cfg.FS == nil {
 		cfg.FS = vfs.OS{}
@@ -101,11 +101,6 @@ func Open(cfg Config) (*Store, error) {
 	}
 	if err := cfg.FS.MkdirAll(s.damagedDir()); err != nil {
 		return nil, fmt.Errorf("open chunks: %w", err)
-	}
-	for i := range s.fanout {
-		if err := s.fanout[i].clearTemps(cfg.FS); err != nil {
-			return nil, fmt.Errorf("open chunks: %w", err)
-		}
 	}
 	var err error
 	if s.leases, err = openLeases(cfg); err != nil {
@@ -178,7 +173,7 @@ func (s *Store) write(f *folder, h Hash, b []byte) error {
 		fresh.Store(h, true)
 	}
 	if err := f.rename(s.cfg.FS, temp, f.name(h)); err != nil {
-		s.cfg.FS.Remove(temp) // only litter: Open clears it too
+		s.cfg.FS.Remove(temp) // only litter: the next run clears it too
 		return asFull(err)
 	}
 	return s.syncFolder(f)

@@ -20,6 +20,7 @@ type folder struct {
 	// mu guards what follows, and the names in the folder against change.
 	mu      sync.Mutex
 	made    bool
+	cleared bool   // of the temporary files of earlier runs
 	named   uint64 // names given so far; 1 from the start, as a killed program may have left names unsynced
 	counted bool   // chunks and bytes are true
 
@@ -34,8 +35,12 @@ type folder struct {
 
 func (f *folder) name(h Hash) string { return path.Join(f.path, h.String()) }
 
-// clearTemps removes what a crash left half-written. The folder need not exist.
+// clearTemps removes what a crash left half-written, before this run writes anything there. The folder
+// need not exist. Callers hold mu.
 func (f *folder) clearTemps(fsys vfs.FS) error {
+	if f.cleared {
+		return nil
+	}
 	names, err := fsys.ReadDir(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -48,6 +53,7 @@ func (f *folder) clearTemps(fsys vfs.FS) error {
 			return err
 		}
 	}
+	f.cleared = err == nil
 	return err
 }
 
@@ -61,8 +67,9 @@ func (f *folder) make(fsys vfs.FS) error {
 	if err := fsys.MkdirAll(f.path); err != nil {
 		return err
 	}
-	f.made = true
-	return nil
+	err := f.clearTemps(fsys)
+	f.made = err == nil
+	return err
 }
 
 // rename gives a synced temporary file its name. It is durable after sync.
@@ -114,6 +121,7 @@ func (f *folder) usage(fsys vfs.FS) (chunks int, bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.counted {
+		_ = f.clearTemps(fsys) // make tries again
 		hs, err := f.list(fsys)
 		if err != nil {
 			return 0, 0
