@@ -33,7 +33,7 @@
 // A checkpoint also carries live entries forward: those of the segments with the
 // fewest live bytes, whole segments only, together at most a quarter of a segment. So
 // in ordinary life (tails of a few hundred entries) the newest segment has everything
-// and two files take turns, a third in reserve. A shard that never compacts cannot blow the checkpoint up:
+// and two files take turns, a third in reserve once it has had its first. A shard that never compacts cannot blow the checkpoint up:
 // what does not fit the quarter stays where it is, listed in 30 bytes per segment. Nor can
 // it pin the disk: at each rotation either a segment is freed for the one that is taken, or every old segment
 // has more than a quarter of live bytes, so the files never number more than 4·(most bytes ever live)/SegmentBytes + 4, and writing

@@ -43,7 +43,9 @@ func (l *Log) fresh() (*segment, error) {
 			return nil, asNoRoom(err)
 		}
 	}
-	s := l.spare[0]
+	// One that was never used goes first: each start reads such a file whole, for it looks like one whose head has rotted.
+	at := max(0, slices.IndexFunc(l.spare, func(s *segment) bool { return s.seq == 0 }))
+	s := l.spare[at]
 	if err := l.fit(s); err != nil {
 		return nil, asNoRoom(err)
 	}
@@ -51,7 +53,7 @@ func (l *Log) fresh() (*segment, error) {
 	if _, err := io.ReadFull(l.cfg.Rand, id[:]); err != nil {
 		return nil, fmt.Errorf("draw a segment's ID: %w", err)
 	}
-	l.spare = l.spare[1:]
+	l.spare = slices.Delete(l.spare, at, at+1)
 	l.seq++
 	s.seq, s.id, s.end = l.seq, segmentID(binary.LittleEndian.Uint64(id[:])), 0
 	s.chain = s.id.chain()
