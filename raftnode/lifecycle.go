@@ -99,9 +99,11 @@ func (lc *lifecycle) takeUp(files *disk.Replica, found disk.Condition) *replica 
 	r.life, r.end = context.WithCancel(lc.lifetime)
 	r.unrestored, r.Applier.OnWrite = found.Unrestored, r.wrote
 	r.State.OnDamage(r.fail)
+	r.reckon()
 	r.Log.SetSnapshotter(r.ownSnapshot)
 	if found.StandIn != nil {
 		r.standIn = lc.newReplica(found.StandIn)
+		r.standIn.reckon()
 		context.AfterFunc(r.life, func() { found.StandIn.State.Close() })
 	}
 	if found.Restored {
@@ -119,11 +121,10 @@ func (lc *lifecycle) takeUp(files *disk.Replica, found disk.Condition) *replica 
 	return r
 }
 
-// newReplica returns one that can be read.
+// newReplica returns one that can be read once it has reckoned.
 func (lc *lifecycle) newReplica(files *disk.Replica) *replica {
 	r := &replica{Replica: files, base: lc.base, loop: lc.loop, work: newMail(), change: make(chan struct{})}
 	r.missing = newMissing(r)
-	r.reckon()
 	return r
 }
 

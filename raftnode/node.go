@@ -153,6 +153,7 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.started)
 	defer n.close()
 	defer n.tasks.Wait()
+	defer n.endWalks()
 	defer n.stop()
 	reps := n.replicas.all()
 	n.spaces.resume() // before a replica that is healed adds writes, which it sends itself
@@ -187,6 +188,16 @@ func (n *Node) Close() {
 		n.stop()
 		n.tasks.Wait()
 		n.close()
+	}
+}
+
+// endWalks keeps whatever reads a whole state from holding up the stop.
+func (n *Node) endWalks() {
+	for _, rep := range n.replicas.all() {
+		rep.State.EndWalks()
+	}
+	for _, b := range n.branches.all() {
+		b.state.EndWalks()
 	}
 }
 

@@ -28,8 +28,9 @@ type replica struct {
 	loop *loop
 
 	seen      atomic.Pointer[groupView]
-	work      *mail // for the applier
-	unflushed bool  // the applier's: the last flush failed
+	work      *mail     // for the applier
+	unflushed bool      // the applier's: the last flush failed
+	flushed   time.Time // the applier's: when the last one was done
 	missing   *missing
 	reckoning reckoning
 	lastWrite atomic.Pointer[lastWrite]
@@ -233,9 +234,23 @@ func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, err
 }
 
-// flush makes what was applied durable, then lets the log be cut.
-func (r *replica) flush() { r.work.put(r.flushNow) }
+// flush has flushNow done, unless that can wait.
+func (r *replica) flush() {
+	r.work.put(func() {
+		if !r.flushCanWait() {
+			r.flushNow()
+		}
+	})
+}
 
+// flushCanWait spares the card: a flush writes much the same pages for one entry as for hundreds. What is applied is in
+// the log, so the state is needed only if that rots, and then only where no other house has the entries.
+func (r *replica) flushCanWait() bool {
+	return time.Since(r.flushed) < flushRest && r.Shard != ident.CircleShard && !r.VotesAlone() && !r.apart() &&
+		r.Applied() < r.State.Durable()+r.cfg.CutEntries
+}
+
+// flushNow makes what was applied durable, then lets the log be cut.
 func (r *replica) flushNow() {
 	if r.failure() != nil || r.State.Durable() == r.Applied() {
 		return
@@ -245,6 +260,7 @@ func (r *replica) flushNow() {
 		r.health.trouble(r.Shard, err)
 		return
 	}
+	r.flushed = time.Now()
 	if r.unflushed { // there is room again
 		r.unflushed = false
 		r.health.trouble(r.Shard, nil)

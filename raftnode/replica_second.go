@@ -57,8 +57,13 @@ func (r *replica) secondDue() bool {
 }
 
 func (r *replica) keepSecond() {
-	err := r.State.KeepSecond(func(bytes int64) bool { return bytes <= smallSecond || r.cfg.Chunks.Lacks(bytes) == 0 })
-	if err != nil && !errors.Is(err, kv.ErrClosed) {
+	err := r.State.KeepSecond(
+		func(bytes int64) bool { return bytes <= smallSecond || r.cfg.Chunks.Lacks(bytes) == 0 },
+		func(second *kv.Store, upTo uint64) error { return r.Replay(r.life, second, upTo) })
+	if errors.Is(err, kv.ErrClosed) { // the one that is there still needs the log
+		return
+	}
+	if err != nil {
 		r.log.Warn("no second copy", "shard", r.Shard, "err", err)
 	}
 	r.seconded.Store(&seconded{time.Now(), err != nil})

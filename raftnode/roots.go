@@ -96,7 +96,13 @@ func (r *replica) neededByLog(ctx context.Context, tell func(chunk.Hash)) error 
 }
 
 // neededByCatalog tells what files, their older versions and what was removed need.
+// Only the sum of all records shows that none is missing.
 func (r *replica) neededByCatalog(ctx context.Context, tell func(chunk.Hash)) error {
+	if !r.State.Checked() {
+		if err := r.State.Check(ctx); err != nil {
+			return err
+		}
+	}
 	return r.contents.walkState(ctx, r.State, tell)
 }
 

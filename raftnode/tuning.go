@@ -25,7 +25,9 @@ const (
 // Housekeeping.
 const (
 	flushEvery       = 3 * time.Second
+	flushRest        = 3 * time.Minute // between two flushes of a space whose entries other houses have
 	flushEntries     = 500
+	checkAfter       = 10 * time.Minute // then a large state is read whole, which its start did not do
 	snapshotHold     = 2 * time.Minute  // a copy of the state stays fresh so long
 	snapshotUnheard  = 4 * time.Second  // a box that says for so long that it fetches none was not told
 	snapshotPatience = 30 * time.Minute // a box may take so long to fetch one

@@ -43,12 +43,31 @@ func (u *upkeep) open() {
 // start starts its tasks; each ends with the Node.
 func (u *upkeep) start() {
 	u.spawn(u.keepSeconds)
+	var resumed []*replica
+	for _, rep := range u.replicas.all() {
+		if !rep.State.Checked() {
+			resumed = append(resumed, rep)
+		}
+	}
+	u.spawn(func(ctx context.Context) { checkResumed(ctx, resumed) })
 	for _, task := range []func(context.Context) error{u.countChunks, u.clock.Run, u.scrub.Run, u.garbage.Run, u.keepMending, u.readNewest} {
 		u.spawn(func(ctx context.Context) {
 			if err := task(ctx); err != nil {
 				u.log.Warn("upkeep", "err", err)
 			}
 		})
+	}
+}
+
+// checkResumed verifies the states that the start did not read whole, one at a time, once people have had their turn.
+func checkResumed(ctx context.Context, reps []*replica) {
+	if len(reps) == 0 || !pause(ctx, checkAfter) {
+		return
+	}
+	for _, rep := range reps {
+		if rep.in() == running {
+			_ = rep.check(ctx) // which tells of it
+		}
 	}
 }
 
@@ -77,7 +96,7 @@ func (u *upkeep) usage(ctx context.Context) (chunks int, bytes int64) {
 func (u *upkeep) readNewest(ctx context.Context) error {
 	bad := 0
 	// mutant: trust what a disk confirmed
-	for _, h := range u.cfg.Chunks.Newest(newestFor) {
+	for _, h := range u.cfg.Chunks.Newest(ctx, newestFor) {
 		if _, err := u.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // others mend it
 		}

@@ -280,7 +280,7 @@ func TestNewest(t *testing.T) {
 		time.Sleep(time.Hour)
 		s = openTest(t, Config{FS: disk})
 		mustPut(t, s, []byte{2})
-		if got := s.Newest(10 * time.Second); !slices.Equal(got, want) {
+		if got := s.Newest(t.Context(), 10*time.Second); !slices.Equal(got, want) {
 			t.Errorf("%d chunks are new, want the last %d", len(got), len(want))
 		}
 	})

@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -87,11 +88,14 @@ func (s *Store) After(h Hash) iter.Seq[Hash] {
 
 // Newest returns the chunks that were written last before Open, up to so long before the newest of them:
 // those that a disk may have lost which confirms what it has not written. It is to be asked once; it looks
-// at every file, and finds none on a file system that cannot tell.
-func (s *Store) Newest(within time.Duration) []Hash {
+// at every file, and finds none on a file system that cannot tell, or when ctx ends.
+func (s *Store) Newest(ctx context.Context, within time.Duration) []Hash {
 	written := map[Hash]time.Time{}
 	var newest time.Time
 	for h := range s.All() {
+		if ctx.Err() != nil {
+			return nil
+		}
 		t := s.written(h)
 		if fresh := s.fresh.Load(); t.IsZero() || fresh != nil && has(fresh, h) {
 			continue

@@ -1,6 +1,10 @@
 package disk
 
 import (
+	"cmp"
+	"context"
+	"errors"
+
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/raftnode/entry"
@@ -51,6 +55,23 @@ func (r *Replica) ApplyTail() error {
 	return r.Tail(func(e *pb.Entry) error {
 		_, _, err := r.Apply(e)
 		return err
+	})
+}
+
+// Replay is a kv.Replay with this replica's log. It ends with ctx.
+func (r *Replica) Replay(ctx context.Context, second *kv.Store, upTo uint64) error {
+	o, err := r.Over(second)
+	if err != nil {
+		return err
+	}
+	if !r.logHas(o.StateEnd()) {
+		return errors.New("the log does not go on behind the second copy")
+	}
+	return o.Tail(func(e *pb.Entry) (err error) {
+		if e.GetIndex() <= upTo {
+			_, _, err = o.Apply(e)
+		}
+		return cmp.Or(err, ctx.Err())
 	})
 }
 

@@ -23,7 +23,7 @@ func TestWhatOpenFinds(t *testing.T) {
 	} {
 		f := disktest.Folder(t)
 		r := disktest.Begun(t, f)
-		if err := errors.Join(r.State.KeepSecond(func(int64) bool { return true }), r.State.Close(), tt.before(f, r)); err != nil {
+		if err := errors.Join(r.State.KeepSecond(func(int64) bool { return true }, nil), r.State.Close(), tt.before(f, r)); err != nil {
 			t.Fatal(err)
 		}
 		r, got, err := f.Open(r.Shard, r.ID, nil)

@@ -25,13 +25,31 @@ type opening struct {
 	*Replica
 	Condition
 	pooled []string
+	open   func(path string) (*kv.Store, error) // kv.Open or kv.Resume
 }
 
 // Open opens a replica, or makes an empty one. It restores a damaged state, and finishes what a power cut has left half done.
 // Pooled is nil unless no box has a good state of the shard. Then it is the damaged files of all others, which are read, too.
 func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, pooled []string) (*Replica, Condition, error) {
-	r := &opening{Replica: f.Replica(shard, id), pooled: pooled}
-	r.Log = f.Log.Shard(shard)
+	return f.open(&opening{Replica: f.Replica(shard, id), pooled: pooled, open: kv.Open})
+}
+
+// Resume is Open for a start. It does not read all of a space's large state (kv.Resume), if the replica just goes on.
+func (f *Folder) Resume(shard ident.ShardID, id ident.ReplicaID) (*Replica, Condition, error) {
+	if shard == ident.CircleShard {
+		return f.Open(shard, id, nil)
+	}
+	r, found, err := f.open(&opening{Replica: f.Replica(shard, id), open: kv.Resume})
+	if err == nil && !r.State.Checked() && (found.Logless || found.Stateless || r.Members().ReplicaOf(f.Box) > id) {
+		r.State.Close() // nothing waits to be written
+	} else if !errors.Is(err, kv.ErrDamaged) {
+		return r, found, err
+	}
+	return f.Open(shard, id, nil)
+}
+
+func (f *Folder) open(r *opening) (*Replica, Condition, error) {
+	r.Log = f.Log.Shard(r.Shard)
 	err := InOrder([]func() error{r.openState, r.loadMembers, r.catchUpLog})
 	if err == nil && r.Logless {
 		err = r.NoteLost()
@@ -44,7 +62,7 @@ func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, pooled []string) 
 			open.State.Close()
 		}
 	}
-	return nil, Condition{}, fmt.Errorf("shard %s: %w", shard, err)
+	return nil, Condition{}, fmt.Errorf("shard %s: %w", r.Shard, err)
 }
 
 // openState opens the state file, or what takes its place. A replica that gets none is stateless, with an empty one.
@@ -52,7 +70,7 @@ func (r *opening) openState() (err error) {
 	missing := !Exists(r.Path) && (r.ID <= r.folder.Used(r.Shard) || r.LogEnd().Index > 0)
 	why := errors.New("it is missing")
 	if !missing {
-		if r.State, why = kv.Open(r.Path); why == nil {
+		if r.State, why = r.open(r.Path); why == nil {
 			why = r.closeIfOld()
 		}
 		if !errors.Is(why, kv.ErrDamaged) {

@@ -3,8 +3,6 @@ package kv
 import (
 	"bytes"
 	"iter"
-
-	bolt "go.etcd.io/bbolt"
 )
 
 // bound returns the key below which a scan backwards begins; nil when there is none above.
@@ -23,32 +21,6 @@ func bound(prefix, below []byte) []byte {
 
 // Back implements Reader.
 func (Empty) Back(_, _ []byte) iter.Seq2[[]byte, []byte] { return Empty{}.Scan(nil, nil) }
-
-func (f fileReader) Back(prefix, below []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func(k, v []byte) bool) {
-		c := f.bucket.Cursor()
-		k, v := seekBelow(c, bound(prefix, below))
-		for ; k != nil; k, v = previous(c) {
-			if value := open(k, v); !bytes.HasPrefix(k, prefix) || !yield(k, value) {
-				return
-			}
-		}
-	}
-}
-
-func seekBelow(c *bolt.Cursor, end []byte) (k, v []byte) {
-	defer bad()
-	if k, v = c.Seek(end); k == nil || end == nil {
-		return c.Last()
-	}
-	open(k, v) // as in get
-	return c.Prev()
-}
-
-func previous(c *bolt.Cursor) (k, v []byte) {
-	defer bad()
-	return c.Prev()
-}
 
 // Back implements Reader: it merges the changes into the scan of the base.
 func (l *Layer) Back(prefix, below []byte) iter.Seq2[[]byte, []byte] {

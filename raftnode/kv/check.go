@@ -30,12 +30,45 @@ func (s *Store) check(ctx context.Context) error {
 		return err
 	}
 	return guard(func() error {
-		return s.db.View(func(tx *bolt.Tx) error { // as long as it is open, none of its pages is used for anything else
-			v := &verifier{stop: ctx.Err, file: s.file, end: uint64(tx.Size()) / pageSize, seen: map[uint64]struct{}{}}
-			return v.tree(uint64(tx.Cursor().Bucket().Root()))
-		})
+		tx, m, err := s.pin()
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		v := newVerifier(s.file, m)
+		v.stop = func() error {
+			if s.ending.Load() {
+				return ErrClosed
+			}
+			return ctx.Err()
+		}
+		if err = v.tree(m); err == nil {
+			s.checked.Store(true)
+		}
+		return err
 	})
 }
+
+// pin begins a transaction: as long as that is open, none of its pages is used for anything else.
+func (s *Store) pin() (tx *bolt.Tx, m metaPage, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if tx, err = s.db.Begin(false); err != nil {
+		return nil, m, err
+	}
+	if err = guard(func() error { m, _ = metaOf(tx); return nil }); err != nil {
+		tx.Rollback()
+	}
+	return tx, m, err
+}
+
+// Checked reports whether the whole file was verified since it was opened. Until then each page that
+// is read is true in itself, but one may be of an earlier day, where a disk did not write what it confirmed.
+func (s *Store) Checked() bool { return s.checked.Load() }
+
+// EndWalks has all that reads much of the file end with ErrClosed, from now on: a long scan of a View,
+// Check, Copy, and the writing of a whole second copy. It is for when the store is about to be closed.
+func (s *Store) EndWalks() { s.ending.Store(true) }
 
 // inPlace checks that the file that is open is the one that the next start would find.
 func (s *Store) inPlace() error {
@@ -76,7 +109,10 @@ func (s *Store) probe() error {
 }
 
 // update is bbolt's Update, but for what that does after a panic: it would walk the damaged file where nobody can recover.
-func (s *Store) update(fn func(*bolt.Tx) error) error {
+func (s *Store) update(fn func(*bolt.Tx) error) error { return s.commit(fn, large) }
+
+// commit is update; from a size on, it writes the list of free pages.
+func (s *Store) commit(fn func(*bolt.Tx) error, listFrom int64) error {
 	if err := s.probe(); err != nil {
 		return err
 	}
@@ -91,13 +127,17 @@ func (s *Store) update(fn func(*bolt.Tx) error) error {
 		}
 		at, err := readPosition(tx)
 		next := &written{uint64(tx.ID()), at.index}
-		if err == nil {
+		listed := tx.Size() >= listFrom
+		if s.db.NoFreelistSync = !listed; err == nil {
 			err = tx.Commit()
 		}
-		if err == nil {
-			s.written.Store(next)
+		if err != nil {
+			return err
 		}
-		return err
+		if s.written.Store(next); listed {
+			stamp(s.file)
+		}
+		return nil
 	})
 }
 

@@ -36,12 +36,12 @@ func (s *Store) Copy(path string) (Snapshot, error) {
 func (s *Store) copy(path string) (Snapshot, error) {
 	s.life.RLock()
 	defer s.life.RUnlock()
-	tx, sum, err := s.flushed(func() {})
+	now, err := s.flushed(func() {})
 	if err != nil {
 		return Snapshot{}, err
 	}
-	defer tx.Rollback()
-	at, err := copyTo(path, tx, sum)
+	defer now.tx.Rollback()
+	at, err := now.copyTo(path)
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -49,14 +49,21 @@ func (s *Store) copy(path string) (Snapshot, error) {
 	return Snapshot{at.index, at.term, size, hash}, err
 }
 
-// copyTo writes the records of a transaction, which must have that sum, to a new file.
-func copyTo(path string, tx *bolt.Tx, sum uint64) (at position, err error) {
+// moment is the file as it was after a flush, until tx ends.
+type moment struct {
+	tx      *bolt.Tx
+	records *fileReader
+	sum     uint64
+}
+
+// copyTo writes the records, which must have their sum, to a new file.
+func (m moment) copyTo(path string) (at position, err error) {
 	err = guardFaults(func() error {
-		if at, err = readPosition(tx); err != nil {
+		if at, err = readPosition(m.tx); err != nil {
 			return err
 		}
-		got, err := writeFile(path, fileReader{tx.Bucket(dataBucket)}, at)
-		if err == nil && got != sum {
+		got, err := writeFile(path, m.records, at)
+		if err == nil && got != m.sum {
 			return errSum
 		}
 		return err
@@ -67,22 +74,28 @@ func copyTo(path string, tx *bolt.Tx, sum uint64) (at position, err error) {
 	return at, err
 }
 
-// flushed flushes and opens a transaction on exactly what was flushed; then runs before the next flush.
-func (s *Store) flushed(then func()) (tx *bolt.Tx, sum uint64, err error) {
+// flushed flushes and returns exactly what was flushed; then runs before the next flush.
+func (s *Store) flushed(then func()) (m moment, err error) {
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
 	if err := s.flush(); err != nil {
-		return nil, 0, err
+		return m, err
 	}
 	if err := s.probe(); err != nil {
-		return nil, 0, err
+		return m, err
 	}
 	then()
-	err = guard(func() error {
-		tx, err = s.db.Begin(false)
+	err = guard(func() (err error) {
+		if m.tx, err = s.db.Begin(false); err == nil {
+			m.records, m.sum = readerOf(m.tx), s.sum
+			m.records.ending = &s.ending
+		}
 		return err
 	})
-	return tx, s.sum, err
+	if err != nil && m.tx != nil {
+		m.tx.Rollback()
+	}
+	return m, err
 }
 
 // writeFile writes a new file with r's entries, and returns their sum.
@@ -104,6 +117,7 @@ func writeFile(path string, r Reader, at position) (uint64, error) {
 // before all is written: the file does not count until then.
 type fileWriter struct {
 	db    *bolt.DB
+	file  *os.File // db's
 	tx    *bolt.Tx
 	bytes int
 	sum   uint64
@@ -116,6 +130,11 @@ func newFileWriter(path string) (*fileWriter, error) {
 	}
 	options := fileOptions()
 	options.NoSync, options.NoGrowSync = true, true
+	var file *os.File
+	options.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
+		file, err = os.OpenFile(name, flag, mode)
+		return file, err
+	}
 	db, err := openBolt(path, options)
 	if err != nil {
 		return nil, err
@@ -123,7 +142,7 @@ func newFileWriter(path string) (*fileWriter, error) {
 	if err := db.Update(writeEmpty); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &fileWriter{db: db}, nil
+	return &fileWriter{db: db, file: file}, nil
 }
 
 // put adds a record, unless one has that key.
@@ -157,9 +176,14 @@ func (w *fileWriter) finish(at position) error {
 			return err
 		}
 	}
-	if err := w.db.Update(func(tx *bolt.Tx) error { return writePosition(tx, at, w.sum) }); err != nil {
+	err := w.db.Update(func(tx *bolt.Tx) error {
+		w.db.NoFreelistSync = tx.Size() < large
+		return writePosition(tx, at, w.sum)
+	})
+	if err != nil {
 		return err
 	}
+	stamp(w.file)
 	return errors.Join(w.db.Sync(), w.db.Close())
 }
 
@@ -206,7 +230,7 @@ func (s *Store) Replace(path string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pending, s.frozen, s.broken = new(changes), nil, nil
-	if err := s.open(); err != nil {
+	if err := s.open(false); err != nil {
 		return fmt.Errorf("replace state file: %w", err)
 	}
 	return nil

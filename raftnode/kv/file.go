@@ -1,15 +1,11 @@
 package kv
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"iter"
 	"runtime"
 	"runtime/debug"
-
-	bolt "go.etcd.io/bbolt"
 )
 
 // bbolt has no checksum over data, so each value carries one: CRC-32C of key and
@@ -35,11 +31,12 @@ func unseal(key, stored []byte) ([]byte, bool) {
 	return stored[:n:n], true
 }
 
-// fileReader reads a transaction of the file. It panics with damage, which
-// guardFaults turns into an error: apply functions need not check every read.
-type fileReader struct{ bucket *bolt.Bucket }
-
 type damage struct{ why string }
+
+func rotten(format string, args ...any) { panic(damage{fmt.Sprintf(format, args...)}) }
+
+// cutShort ends a long scan after EndWalks.
+type cutShort struct{}
 
 // nonsense is damage that the disk is not to blame for: every copy has it.
 type nonsense struct{ why string }
@@ -49,84 +46,6 @@ var errNonsense = fmt.Errorf("%w", ErrDamaged)
 // Damaged ends the View or Apply that it is called in with ErrDamaged. It is for a
 // record that has the right checksum and cannot be read all the same.
 func Damaged(format string, args ...any) { panic(nonsense{fmt.Sprintf(format, args...)}) }
-
-func (f fileReader) Get(key []byte) []byte {
-	stored := f.get(key)
-	if stored == nil {
-		return nil
-	}
-	return open(key, stored)
-}
-
-func (f fileReader) get(key []byte) []byte {
-	defer bad()
-	c := f.bucket.Cursor()
-	k, v := c.Seek(key)
-	if bytes.Equal(k, key) {
-		return whole(k, v)
-	}
-	// A key that has rotted hides itself, and others from the search, which then ends beside it.
-	if k != nil {
-		open(k, v)
-	}
-	if k, v = c.Prev(); k != nil {
-		open(k, v)
-	}
-	return nil
-}
-
-// whole returns a stored value, which bbolt withholds where the entry's head calls it a table.
-func whole(key, stored []byte) []byte {
-	if stored == nil {
-		panic(damage{fmt.Sprintf("head of key %x", key)})
-	}
-	return stored
-}
-
-func open(key, stored []byte) []byte {
-	v, ok := unseal(key, stored)
-	if !ok {
-		panic(damage{fmt.Sprintf("checksum of key %x", key)})
-	}
-	return v
-}
-
-func (f fileReader) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func(k, v []byte) bool) {
-		c := f.bucket.Cursor()
-		start := prefix
-		if bytes.Compare(from, start) > 0 {
-			start = from
-		}
-		k, v := seek(c, start)
-		for ; k != nil; k, v = next(c) {
-			if value := open(k, v); !bytes.HasPrefix(k, prefix) || !yield(k, value) { // also the key that ends it must be true
-				return
-			}
-		}
-	}
-}
-
-func seek(c *bolt.Cursor, key []byte) (k, v []byte) {
-	defer bad()
-	c.Seek(key)
-	if k, v = c.Prev(); k != nil {
-		open(k, v) // as in get
-	}
-	return c.Seek(key)
-}
-
-func next(c *bolt.Cursor) (k, v []byte) {
-	defer bad()
-	return c.Next()
-}
-
-// bad turns any panic of bbolt into damage.
-func bad() {
-	if r := recover(); r != nil {
-		panic(damage{fmt.Sprint(r)})
-	}
-}
 
 // guard runs fn, which is all bbolt's, and turns its panics and the faults of its
 // mapped file into ErrDamaged.
@@ -147,6 +66,8 @@ func guardFaults(fn func() error) (err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
+		case cutShort:
+			err = ErrClosed
 		case nonsense:
 			err = fmt.Errorf("%w: %s", errNonsense, r.why)
 		case damage:

@@ -3,6 +3,8 @@
 // a pending batch in memory above it, layers for what may yet change, and a
 // second copy beside it.
 //
+// bbolt writes the file. It is read by a reader of our own, which checks each page.
+//
 // It keeps no history, knows no table, and syncs only when Flush, Copy or Close
 // is called: what was applied and not flushed comes again from the raft log.
 package kv

@@ -24,13 +24,14 @@ var errUnlike = errors.New("the second copy is not of this state")
 type second struct {
 	index atomic.Uint64 // see Second
 
-	mu    sync.Mutex // taken behind life and before flushing; who holds life alone needs none
-	store *Store     // nil: not open
+	mu      sync.Mutex // taken behind life and before flushing; who holds life alone needs none
+	store   *Store     // nil: not open
+	resumes bool       // it need not be read whole to be opened
 }
 
 func (c *second) close() {
 	if c.store != nil {
-		_ = c.store.Close() // it is verified before it is used again
+		_ = c.store.Close() // it is held against the first before it is used again
 	}
 	c.store = nil
 	c.index.Store(0)
@@ -59,10 +60,14 @@ func (l *lag) add(c *changes) {
 // Second returns the index of the last entry in the second copy; zero while KeepSecond has not vouched for one.
 func (s *Store) Second() uint64 { return s.second.index.Load() }
 
-// KeepSecond flushes, and brings the second copy to the same state, by writing what has changed. One that
+// Replay applies the entries to a second copy that follow its last, up to an index.
+type Replay func(second *Store, upTo uint64) error
+
+// KeepSecond flushes, and brings the second copy to the same state, by writing what has changed. What it lacked
+// when the store was opened, as after a power cut, it gets from replay, unless that is nil. One that
 // is missing, damaged or of another state is written anew, if room allows so many bytes. After an error there is
 // none, unless the first is the one that is broken. Apply, Flush and View go on meanwhile.
-func (s *Store) KeepSecond(room func(bytes int64) bool) error {
+func (s *Store) KeepSecond(room func(bytes int64) bool, replay Replay) error {
 	s.life.RLock()
 	defer s.life.RUnlock()
 	if s.db == nil {
@@ -70,7 +75,7 @@ func (s *Store) KeepSecond(room func(bytes int64) bool) error {
 	}
 	s.second.mu.Lock()
 	defer s.second.mu.Unlock()
-	if s.inPlace() == nil && s.follow() == nil {
+	if s.inPlace() == nil && s.follow(replay) == nil {
 		return nil
 	}
 	// Invariant: the second is given up only for a first that was just seen to be whole.
@@ -88,45 +93,64 @@ func (s *Store) openSecond() (err error) {
 	if s.second.store != nil {
 		return s.second.store.inPlace()
 	}
+	open := Open
+	if s.second.resumes {
+		open = Resume
+	}
 	if _, err = os.Stat(s.path + statedir.DotSecond); err == nil {
-		s.second.store, err = Open(s.path + statedir.DotSecond)
+		s.second.store, err = open(s.path + statedir.DotSecond)
 	}
 	return err
 }
 
 // follow writes to the second copy what it lacks.
-func (s *Store) follow() error {
+func (s *Store) follow(replay Replay) error {
 	if err := s.openSecond(); err != nil {
 		return err
 	}
 	var lacks, now lag
-	tx, sum, err := s.flushed(func() {
+	first, err := s.flushed(func() {
 		lacks = s.lag
 		now = s.restartLag()
 	})
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback()
+	defer first.tx.Rollback()
 	c := s.second.store
+	if replay != nil && c.applied.index < lacks.at.index {
+		if err := c.catchUp(lacks, replay); err != nil {
+			s.second.close()
+			return err
+		}
+	}
 	if lacks.keys == nil || c.applied != lacks.at || c.sum != lacks.sum {
 		return errUnlike
 	}
 	changed := new(changes)
 	err = guard(func() error {
-		first := fileReader{tx.Bucket(dataBucket)}
 		for k := range lacks.keys {
-			changed.Set(k, bytes.Clone(first.Get([]byte(k))))
+			changed.Set(k, bytes.Clone(first.records.Get([]byte(k))))
 		}
 		return nil
 	})
 	if err == nil {
-		err = c.take(changed, now.at, sum)
+		err = c.take(changed, now.at, first.sum)
 	}
 	if err == nil {
 		s.second.index.Store(now.at.index)
 	}
 	return err
+}
+
+// catchUp brings a second copy to where a lag begins. Nothing is written unless it comes to that very state.
+func (s *Store) catchUp(to lag, replay Replay) error {
+	err := replay(s, to.at.index)
+	if sum, _ := s.SumAt(to.at.index); err != nil || s.applied != to.at || sum != to.sum {
+		s.broken = errUnlike
+		return errors.Join(errUnlike, err)
+	}
+	return s.Flush()
 }
 
 // restartLag notes that a copy is about to have what the file has; under flushing.
@@ -155,25 +179,26 @@ func (s *Store) take(c *changes, at position, want uint64) error {
 
 // renewSecond writes the whole copy. The old one goes first only where its room is needed.
 func (s *Store) renewSecond(room func(int64) bool) error {
-	tx, sum, err := s.flushed(func() { s.restartLag() })
+	first, err := s.flushed(func() { s.restartLag() })
 	if errors.Is(err, ErrFull) {
 		return errors.Join(err, s.dropSecond())
 	}
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback()
-	if !room(tx.Size()) {
-		if err := s.dropSecond(); err != nil || !room(tx.Size()) {
+	defer first.tx.Rollback()
+	if size := first.tx.Size(); !room(size) {
+		if err := s.dropSecond(); err != nil || !room(size) {
 			return errors.Join(ErrFull, err)
 		}
 	}
 	path := s.path + statedir.DotSecond
-	at, err := copyTo(path+statedir.DotNew, tx, sum)
-	if errors.Is(err, ErrDamaged) {
+	at, err := first.copyTo(path + statedir.DotNew)
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrClosed) {
 		return err
 	}
 	if s.second.close(); err == nil {
+		s.second.resumes = true
 		err = errors.Join(onefile.Rename(path+statedir.DotNew, path), s.openSecond())
 	}
 	if err != nil {
@@ -194,6 +219,7 @@ func (s *Store) CheckSecond(ctx context.Context) error {
 		err := c.Check(ctx)
 		if errors.Is(err, ErrDamaged) {
 			s.second.close()
+			s.second.resumes = false
 		}
 		return err
 	})
@@ -202,7 +228,7 @@ func (s *Store) CheckSecond(ctx context.Context) error {
 // trimSecond has the second copy give back the same room as the first, or all of its own.
 func (s *Store) trimSecond(ctx context.Context) {
 	_ = s.withSecond(func(c *Store) error { // KeepSecond tells of a file that does not go
-		if s.follow() != nil || c.trim(ctx) != nil {
+		if s.follow(nil) != nil || c.trim(ctx) != nil {
 			return s.dropSecond()
 		}
 		return nil

@@ -37,7 +37,7 @@ func spoil(t *testing.T, path, text, with string) {
 func withSecond(t *testing.T) *Store {
 	s := newStore(t)
 	apply(t, s, 1, "a=1", "needle=2", "z=3")
-	must(t, s.KeepSecond(roomy))
+	must(t, s.KeepSecond(roomy, nil))
 	return s
 }
 
@@ -47,7 +47,7 @@ func TestTheSecondCopyFollowsWithoutBeingWrittenAnew(t *testing.T) {
 	must(t, s.Close())
 	s = openStore(t, s.path)
 	apply(t, s, 3, "b=4")
-	must(t, s.KeepSecond(noRoom))
+	must(t, s.KeepSecond(noRoom, nil))
 	wantSecond(t, s)
 }
 
@@ -57,13 +57,13 @@ func TestADamagedSecondCopyIsWrittenAnewOrGoes(t *testing.T) {
 	if err := s.CheckSecond(t.Context()); !errors.Is(err, ErrDamaged) || s.Second() != 0 {
 		t.Errorf("check: %v, at %d", err, s.Second())
 	}
-	if err := s.KeepSecond(noRoom); !errors.Is(err, ErrFull) {
+	if err := s.KeepSecond(noRoom, nil); !errors.Is(err, ErrFull) {
 		t.Errorf("without room: %v", err)
 	}
 	if _, err := os.Stat(s.path + statedir.DotSecond); err == nil {
 		t.Error("it still takes room")
 	}
-	must(t, s.KeepSecond(roomy))
+	must(t, s.KeepSecond(roomy, nil))
 	wantSecond(t, s)
 }
 
@@ -72,7 +72,7 @@ func TestRotDoesNotReachTheSecondCopy(t *testing.T) {
 	apply(t, s, 2, "needle=5")
 	flush(t, s)
 	spoil(t, s.path, "needle", "noodle")
-	if err := s.KeepSecond(noRoom); !errors.Is(err, ErrDamaged) {
+	if err := s.KeepSecond(noRoom, nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
 	if index, _ := Peek(s.path + statedir.DotSecond); index != 1 {
@@ -125,7 +125,7 @@ func BenchmarkSecondOfAMillionFiles(b *testing.B) {
 	must(b, w.finish(position{1, 1}))
 	s := openStore(b, path)
 	began := time.Now()
-	must(b, s.KeepSecond(roomy))
+	must(b, s.KeepSecond(roomy, nil))
 	first := time.Since(began)
 	for index := uint64(2); b.Loop(); index++ {
 		b.StopTimer()
@@ -137,7 +137,7 @@ func BenchmarkSecondOfAMillionFiles(b *testing.B) {
 		}))
 		flush(b, s)
 		b.StartTimer()
-		must(b, s.KeepSecond(noRoom))
+		must(b, s.KeepSecond(noRoom, nil))
 	}
 	b.ReportMetric(first.Seconds(), "s/first-copy")
 }

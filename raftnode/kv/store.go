@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,7 @@ var (
 	formatValue = []byte{1}
 )
 
-// mapped is how much address space a file gets at first: bbolt must wait for all
+// mapped is how much address space a file gets at least: bbolt must wait for all
 // readers when a file outgrows its mapping, so it seldom should.
 const mapped = 256 << 20
 
@@ -44,6 +45,8 @@ type Store struct {
 	file *os.File // db's
 
 	written atomic.Pointer[written]
+	checked atomic.Bool // see Checked
+	ending  atomic.Bool // see EndWalks
 	second  second
 
 	trace trace
@@ -67,22 +70,28 @@ type position struct{ index, term uint64 }
 // left as it is.
 func Open(path string) (*Store, error) {
 	s := &Store{path: path, pending: new(changes)}
-	if err := s.open(); err != nil {
+	if err := s.open(false); err != nil {
 		return nil, fmt.Errorf("open state file: %w", err)
 	}
 	return s, nil
 }
 
-func (s *Store) open() error {
+func (s *Store) open(resume bool) error {
 	if err := create(s.path); err != nil {
 		return err
 	}
-	file, sum, err := openVerified(s.path)
+	file, err := openLocked(s.path)
 	if err != nil {
 		return err
 	}
+	sum, err := s.look(file, resume)
+	size, err2 := file.Seek(0, io.SeekEnd)
+	if err = errors.Join(err, err2); err != nil {
+		file.Close()
+		return err
+	}
 	options := fileOptions()
-	options.InitialMmapSize = mapped
+	options.InitialMmapSize = max(mapped, 2*int(size))
 	options.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return file, nil }
 	db, err := openBolt(s.path, options)
 	if err != nil {
@@ -121,24 +130,32 @@ func create(path string) error {
 	return onefile.Rename(fresh, path)
 }
 
-// openVerified opens the file, locks it against other processes and verifies it.
-func openVerified(path string) (file *os.File, sum uint64, err error) {
-	file, err = os.OpenFile(path, os.O_RDWR, 0o600)
+// openLocked opens the file, and locks it against other processes.
+func openLocked(path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	switch {
-	case errors.Is(err, syscall.EWOULDBLOCK):
+	if err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err == nil {
+		return file, nil
+	}
+	file.Close()
+	if errors.Is(err, syscall.EWOULDBLOCK) {
 		err = ErrInUse
-	case err == nil:
-		sum, err = verify(file)
 	}
-	if err != nil {
-		file.Close()
-		return nil, 0, err
+	return nil, err
+}
+
+// look verifies the file, or its top where that will do, and returns the sum of its records.
+func (s *Store) look(file *os.File, resume bool) (uint64, error) {
+	if resume {
+		if sum, ok := glance(file); ok {
+			return sum, nil
+		}
 	}
-	return file, sum, nil
+	sum, err := verify(file)
+	s.checked.Store(err == nil)
+	return sum, err
 }
 
 func fileOptions() *bolt.Options {
@@ -275,7 +292,7 @@ func (s *Store) usable() error {
 // read runs fn over the given changes, the frozen ones and the file. The caller
 // holds life, and mu unless it ran begin itself.
 func (s *Store) read(top *changes, fn func(Reader) error) error {
-	tx, r, err := s.begin(top)
+	tx, r, err := s.begin(top, nil)
 	if err != nil {
 		return err
 	}
@@ -285,7 +302,7 @@ func (s *Store) read(top *changes, fn func(Reader) error) error {
 
 // begin opens a transaction of the file and lays the changes over it. It runs
 // under mu, so that the file has the frozen changes or none beyond them.
-func (s *Store) begin(top *changes) (*bolt.Tx, Reader, error) {
+func (s *Store) begin(top *changes, ending *atomic.Bool) (*bolt.Tx, Reader, error) {
 	if err := s.probe(); err != nil {
 		return nil, nil, err
 	}
@@ -295,7 +312,8 @@ func (s *Store) begin(top *changes) (*bolt.Tx, Reader, error) {
 		if tx, err = s.db.Begin(false); err != nil {
 			return err
 		}
-		r = fileReader{tx.Bucket(dataBucket)}
+		f := readerOf(tx)
+		r, f.ending = f, ending
 		return nil
 	})
 	if err != nil {
@@ -333,7 +351,7 @@ func (s *Store) ViewEntry(fn func(r Reader, index, term uint64) error) error {
 	}
 	s.mu.Lock()
 	at := s.applied
-	tx, r, err := s.begin(s.pending.Copy())
+	tx, r, err := s.begin(s.pending.Copy(), &s.ending)
 	s.mu.Unlock()
 	if err != nil {
 		return s.noticed(err)
@@ -410,12 +428,12 @@ func (s *Store) thaw(at position, err error) error {
 }
 
 func writeChanges(tx *bolt.Tx, c *changes, at position, sum *uint64) (err error) {
+	before, seen := readerOf(tx), map[uint64]bool{}
 	data := tx.Bucket(dataBucket)
 	c.Scan(func(k string, v []byte) bool {
 		key := []byte(k)
-		if old := data.Get(key); old != nil {
-			open(key, old)
-			*sum -= share(old)
+		if old := before.beforeWrite(key, v == nil, seen); old != nil {
+			*sum -= uint64(checksum(key, old))
 		}
 		if v == nil {
 			err = data.Delete(key)
@@ -438,6 +456,7 @@ func isFull(err error) bool {
 
 // Close flushes and closes the file. Close again does nothing.
 func (s *Store) Close() error {
+	s.EndWalks()
 	s.life.Lock()
 	defer s.life.Unlock()
 	if s.db == nil {
@@ -448,7 +467,7 @@ func (s *Store) Close() error {
 		err = s.flush()
 	}
 	if s.broken == nil && s.second.store != nil {
-		_ = s.follow() // else it stays as it is, and the log has the rest
+		_ = s.follow(nil) // else it stays as it is, and the log has the rest
 	}
 	return errors.Join(err, s.shut())
 }

@@ -2,7 +2,9 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"os"
 	"time"
 
@@ -30,16 +32,31 @@ func (s *Store) trim(ctx context.Context) error {
 		return fmt.Errorf("trim state file: %w", err)
 	}
 	defer file.Close()
-	defer tx.Rollback()
-	if err := punchUnused(ctx, file); err != nil {
+	err = punchUnused(ctx, file)
+	if tx.Rollback(); !errors.Is(err, ErrDamaged) {
+		err = errors.Join(err, s.relistInUse())
+	}
+	if err != nil {
 		return fmt.Errorf("trim state file: %w", err)
 	}
 	return nil
 }
 
+func (s *Store) relistInUse() error {
+	s.life.RLock()
+	defer s.life.RUnlock()
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
+	if s.db == nil {
+		return nil
+	}
+	return s.relist()
+}
+
 // holdStill returns the file, and a transaction that keeps everybody from writing it.
 //
-// Invariant: until that ends, every reader and both meta pages have the same tree.
+// Invariant: until that ends, every reader and both meta pages have the same tree, and no list of free pages:
+// to write one takes room.
 func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
 	for !s.life.TryLock() { // Lock would have all readers wait behind a slow one
 		select {
@@ -56,9 +73,12 @@ func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err 
 		return nil, nil, err
 	}
 	err = guard(func() (err error) {
-		if err = s.update(func(*bolt.Tx) error { return nil }); err == nil {
-			tx, err = s.db.Begin(true)
+		for range 2 {
+			if err := s.commit(func(*bolt.Tx) error { return nil }, math.MaxInt64); err != nil {
+				return err
+			}
 		}
+		tx, err = s.db.Begin(true)
 		return err
 	})
 	if err != nil {
@@ -75,8 +95,9 @@ func punchUnused(ctx context.Context, file *os.File) error {
 		return err
 	}
 	end := m.end
-	v := &verifier{stop: ctx.Err, file: file, end: end, seen: map[uint64]struct{}{}}
-	if err := v.tree(m.root); err != nil {
+	v := newVerifier(file, m)
+	v.stop = ctx.Err
+	if err := v.tree(m); err != nil {
 		return err
 	}
 	from := uint64(2) // behind the meta pages

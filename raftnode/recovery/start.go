@@ -63,7 +63,7 @@ func (b start) openOne(shard ident.ShardID, id ident.ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	r, found, err := b.Open(shard, id, nil)
+	r, found, err := b.Resume(shard, id)
 	if err != nil {
 		return err
 	}
