@@ -81,7 +81,8 @@ func carryWifi(from, to seed.Store) error {
 func LastUsed(state string) (last time.Time) {
 	dir := os.DirFS(state)
 	names, _ := fs.Glob(dir, logs) // fails for a bad pattern alone
-	for _, name := range names {
+	// After a power cut the logs of a card may bear an earlier time.
+	for _, name := range append(names, statedir.Running) {
 		if st, err := fs.Stat(dir, name); err == nil && st.ModTime().After(last) {
 			last = st.ModTime()
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
 	"redhen/images/datapart"
 	"redhen/images/layout"
 )
@@ -103,7 +105,7 @@ func resizePart(disk *os.File, part int, x layout.Extent) error {
 	return nil
 }
 
-// dataIsThere looks whether gokrazy could mount the data partition of this card for writing.
+// dataIsThere looks whether gokrazy could mount the data partition of this card for writing, and has it spared.
 func (s *system) dataIsThere() {
 	if len(s.fatal) > 0 {
 		return
@@ -115,8 +117,16 @@ func (s *system) dataIsThere() {
 	names, _ := layout.RunningDisk(s.root) // prepareData has found it
 	if !writable(string(b), names.Part(layout.DataPart), layout.DataDir) {
 		s.end("The part of the card for data cannot be written to. Nothing on it was changed. The card may be locked or worn out; what friends keep is safe, and a new card takes this one's place.")
+		return
+	}
+	if err := syscall.Mount("", layout.DataDir, "", syscall.MS_REMOUNT|sparing, ""); err != nil {
+		log.Printf("spare the card: %v", err)
 	}
 }
+
+// sparing has ext4 write no times of reading, and those of writing along with other changes or twice a day. Else its
+// journal notes every five seconds when the raft log was written, which takes half as much again as the log.
+const sparing = unix.MS_NOATIME | unix.MS_LAZYTIME
 
 // writable reports whether a table of mounts has a device writable at dir.
 func writable(mounts, device, dir string) (ok bool) {

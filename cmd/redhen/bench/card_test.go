@@ -21,7 +21,8 @@ func newCard(t *testing.T) card {
 	return c
 }
 
-func (c card) mount(t *testing.T) { run(t, "mount -o loop,noatime %s %s", c.image, c.dir) }
+// mount mounts it as images/init has a card mounted.
+func (c card) mount(t *testing.T) { run(t, "mount -o loop,noatime,lazytime %s %s", c.image, c.dir) }
 
 // chill has the system forget what it holds of the card in memory.
 func (c card) chill(t *testing.T) {
