@@ -60,6 +60,9 @@ func TestMillion(t *testing.T) {
 	must(t, d.lists("more", 300))
 	must(t, d.put("last", noise(100)))
 	figure("million_stop", took(b.Stop).Seconds(), "s", fewStop.Seconds())
+	start(folder + "/" + name)
+	time.Sleep(3 * time.Second) // all that walks a state after a start has begun
+	figure("million_stop_after_start", took(b.Stop).Seconds(), "s", fewStop.Seconds())
 }
 
 // stateOfSpace is the state file of the box's one space.
