@@ -111,7 +111,7 @@ func (h *house) act(rnd *rand.Rand, now int64) Write {
 	w.Floor = w.ID.Seq
 	for _, p := range h.journal {
 		w.Floor = min(w.Floor, p.ID.Seq)
-		if len(w.After) < MaxAfter && p.Op.Shares(p.ID, w.Op) {
+		if len(w.After) < MaxAfter && p.Op.Trace(p.ID).Shares(w.Op.Trace(w.ID)) {
 			w.After = append(w.After, p.ID)
 		}
 	}

@@ -71,7 +71,7 @@ func TestPiecesGoBeforeALaterPurgeOfTheirDirectory(t *testing.T) {
 	s := risen(t)
 	s.script("d/ d/f=0 d/g=1 -d")
 	first := s.write(ann, purgeOf(s.view().Pieces(1)...))
-	if s.apply(first); !first.Op.Shares(first.ID, s.purgeOp()) {
+	if s.apply(first); !first.Op.Trace(first.ID).Shares(new(s.purgeOp()).Trace(WriteID{})) {
 		t.Error("the later may overtake it")
 	}
 }

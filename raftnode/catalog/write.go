@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -195,47 +194,4 @@ func (o *Op) hasOthers() bool {
 		o.Kind != Purge && len(o.Purge) > 0 ||
 		o.Kind != Move && o.Kind != Remove && o.Saw != 0 ||
 		o.Kind != Move && o.Over != nil
-}
-
-// Shares reports whether a later op builds on this one, which the write id does:
-// on the node that it makes, changes, moves or removes, or on a name it touches.
-// Such writes must be decided in their order.
-func (o *Op) Shares(id WriteID, later Op) bool {
-	made := NodeOf(id)
-	if later.Base == id || later.Version == id || later.Over != nil && *later.Over == id {
-		return true
-	}
-	// A purge goes after what may have put its rows among the removed, or takes something out of them.
-	if later.Kind == Purge {
-		return slices.ContainsFunc(later.Purge, func(m Mark) bool { return m.Node == made || m.Node == o.Node }) ||
-			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || o.Kind == Purge
-	}
-	for _, n := range [...]NodeID{later.Node, later.Dir, later.ToDir} {
-		if n != Root && (n == made || n == o.Node) {
-			return true
-		}
-	}
-	// A directory goes after what was put into it.
-	if later.Node != Root && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
-		return true
-	}
-	theirs := later.places()
-	return slices.ContainsFunc(o.places(), func(p place) bool { return slices.Contains(theirs, p) })
-}
-
-// place is a name in a directory; names that look alike at either level are one.
-type place struct {
-	dir  NodeID
-	fold string
-}
-
-func (o *Op) places() []place {
-	var ps []place
-	if o.Name != "" {
-		ps = append(ps, place{o.Dir, fold(o.Name)}, place{o.Dir, oldFold(o.Name)})
-	}
-	if o.ToName != "" {
-		ps = append(ps, place{o.ToDir, fold(o.ToName)}, place{o.ToDir, oldFold(o.ToName)})
-	}
-	return ps
 }

@@ -156,7 +156,7 @@ func TestShares(t *testing.T) {
 		{"removal of the directory it filled", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: Remove, Node: d, Name: "d"}, true},
 		{"properties of the directory it filled", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: SetProps, Node: d, Name: "d"}, false},
 	} {
-		if got := tt.first.Shares(id, tt.later); got != tt.want {
+		if got := tt.first.Trace(id).Shares(tt.later.Trace(WriteID{})); got != tt.want {
 			t.Errorf("%s: got %v", tt.name, got)
 		}
 	}

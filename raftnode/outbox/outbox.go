@@ -77,8 +77,9 @@ func (o *Outbox) Accept(w catalog.Write, level, era uint64, insists bool) (*Writ
 	}
 	w.ID = catalog.WriteID{Box: o.cfg.Box, Inc: o.inc, Seq: o.seq + 1}
 	w.Time, w.Floor = o.cfg.Now().UnixMilli(), w.ID.Seq
+	trace := w.Op.Trace(w.ID)
 	for _, p := range slices.Backward(o.writes) {
-		if len(w.After) < catalog.MaxAfter && p.Op.Shares(p.ID, w.Op) {
+		if len(w.After) < catalog.MaxAfter && p.trace.Shares(trace) {
 			w.After = append(w.After, p.ID)
 		}
 		if p.ID.Inc == o.inc && !p.shown {
@@ -137,6 +138,7 @@ func (o *Outbox) Adopt(ws []catalog.Write, shown bool) (added []*Write) {
 // add is called with mu held. A journal of level 1 does not say what it has promised: all, then.
 func (o *Outbox) add(w catalog.Write, journaled bool) *Write {
 	p := &Write{Write: w, o: o, journaled: journaled, promised: w.Promised || journaled && w.Level == 0, done: make(chan struct{})}
+	p.trace = p.Op.Trace(p.ID)
 	o.writes = append(o.writes, p)
 	return p
 }

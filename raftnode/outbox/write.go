@@ -13,6 +13,7 @@ type Write struct {
 	catalog.Write // as it was accepted; never changed
 
 	o       *Outbox
+	trace   catalog.Trace
 	insists bool          // nobody is answered with yes before it is decided
 	done    chan struct{} // closed when result is set
 	result  entry.Result
@@ -117,7 +118,7 @@ func (p *Write) Again() *Write {
 	if i < 0 {
 		return nil
 	}
-	o.writes[i] = &Write{Write: p.Write, o: o, journaled: p.journaled, promised: !p.status.Refused(), done: make(chan struct{})}
+	o.writes[i] = &Write{Write: p.Write, o: o, trace: p.trace, journaled: p.journaled, promised: !p.status.Refused(), done: make(chan struct{})}
 	o.visible = nil
 	return o.writes[i]
 }
