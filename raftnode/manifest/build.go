@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,12 +29,19 @@ var ErrTooLong = errors.New("manifest: file is too long")
 // Build ends with the first error of r or put. It cannot interrupt a Read: who
 // wants that closes r when ctx ends.
 func Build(ctx context.Context, r io.Reader, put func(context.Context, []byte) (chunk.Hash, error)) (Content, error) {
-	head, err := readUpTo(r, make([]byte, InlineMax+1))
+	head, whole, err := readHead(r)
 	if err != nil {
 		return Content{}, fmt.Errorf("build manifest: %w", err)
 	}
 	if len(head) <= InlineMax {
 		return Content{Size: int64(len(head)), Inline: head}, nil
+	}
+	if whole {
+		h, err := put(ctx, head)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return Content{}, fmt.Errorf("build manifest: %w", err)
+		}
+		return Content{Size: int64(len(head)), Chunks: []chunk.Hash{h}}, nil
 	}
 	b := builder{put: put, free: make(chan []byte, InFlight)}
 	c, err := b.build(ctx, io.MultiReader(bytes.NewReader(head), r))
@@ -41,6 +49,18 @@ func Build(ctx context.Context, r io.Reader, put func(context.Context, []byte) (
 		return Content{}, fmt.Errorf("build manifest: %w", err)
 	}
 	return c, nil
+}
+
+// readHead reads a small file whole, into a buffer that grows with it: many may come at once. Of a larger one it reads the first bytes.
+func readHead(r io.Reader) (head []byte, whole bool, err error) {
+	for _, size := range [...]int{InlineMax/2 + 1, InlineMax*2 + 1, InlineMax*6 + 1, InlineMax*16 + 1} {
+		head = append(make([]byte, 0, size), head...)
+		more, err := readUpTo(r, head[len(head):size])
+		if head = head[:len(head)+len(more)]; err != nil || len(head) < size {
+			return head, true, err
+		}
+	}
+	return head, false, nil
 }
 
 type builder struct {
