@@ -10,6 +10,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/exchange"
 	"redhen/raftnode/manifest"
 	"redhen/raftnode/outbox"
 )
@@ -29,7 +30,8 @@ type Space struct {
 
 	id      ident.ShardID
 	out     *outbox.Outbox
-	slots   chan struct{} // bounds the writes that are sent side by side
+	window  window
+	courier *exchange.Courier
 	overlay overlay
 	sums    sums
 	marks   marks

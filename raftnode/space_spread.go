@@ -48,14 +48,14 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	} else {
 		last = fmt.Errorf("%w: %w", ErrApart, chunk.ErrMissing)
 	}
-	to := s.pushOrder(m)
+	to, push := s.pushOrder(m), s.pusher(*c, hs)
 	var sending []ident.ReplicaID
 	results := make(chan pushed, len(to))
 	for !m.Majority(holders) {
 		for len(to) > 0 && (c.Size <= pushToAll || !m.Majority(slices.Concat(holders, sending))) {
 			box := to[0]
 			to, sending = to[1:], append(sending, m.ReplicasOf(box)...)
-			s.spawn(func(context.Context) { results <- pushed{box, s.exchange.PushFrom(ctx, box, hs, s.get)} })
+			s.spawn(func(context.Context) { results <- pushed{box, push(ctx, box)} })
 		}
 		if len(sending) == 0 {
 			if len(holders) > 0 && !s.contents.lacksRoomFor(s.id, *c) { // at the next try this box may be the one that is missing
@@ -73,6 +73,15 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	}
 	slices.Sort(holders)
 	return holders, nil
+}
+
+// pusher returns what brings the chunks of a content to a box. A small one shares its round trips with others.
+func (s *Space) pusher(c manifest.Content, hs []chunk.Hash) func(context.Context, ident.BoxID) error {
+	if c.Size > exchange.Small {
+		return func(ctx context.Context, to ident.BoxID) error { return s.exchange.PushFrom(ctx, to, hs, s.get) }
+	}
+	p := exchange.Parcel{Hash: hs[0], Size: c.Size, New: s.cfg.Chunks.TakeNews(hs[0])}
+	return func(ctx context.Context, to ident.BoxID) error { return s.courier.Bring(ctx, to, p) }
 }
 
 // pushOrder returns the other boxes with a vote, the nearest first.

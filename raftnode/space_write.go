@@ -149,15 +149,13 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 	}
 	after, wait := p.After, retryMin
 	for life.Err() == nil {
-		select {
-		case s.slots <- struct{}{}: // for one try: what cannot be sent keeps nothing else from it
-		case <-life.Done():
+		if !s.window.enter(life) { // for one try: what cannot be sent keeps nothing else from it
 			return
 		}
 		w := p.At(s.level(), s.apart())
 		w.After = after
 		res, err := s.offer(life, w)
-		<-s.slots
+		s.window.leave(err == nil && !res.Again())
 		if err == nil && !res.Again() && (s.takes(p, res.Write) && s.makesGood(life, p, &res) || s.circle.removed(s.id)) {
 			s.settled(life, p, res)
 			s.tellFate(p, res.Write)

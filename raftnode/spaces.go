@@ -45,8 +45,9 @@ func (ss *spaces) Space(id ident.ShardID) *Space {
 	if s == nil {
 		s = &Space{
 			base: ss.base, loop: ss.loop, settler: ss.settler, diary: ss.diary, room: ss.room, uploads: &ss.uploads,
-			id: id, change: make(chan struct{}), slots: make(chan struct{}, settleTogether),
+			id: id, change: make(chan struct{}),
 		}
+		s.courier = ss.exchange.Courier(s.get, s.spawn)
 		s.out = outbox.New(ss.journals, outbox.Space{ID: id, Level: s.level, Foresee: s.foresee})
 		if ss.ended {
 			s.close()

@@ -68,5 +68,11 @@ const (
 	orphanAfter    = time.Minute     // a write waits no longer for what it builds on, and nobody has
 	handOverFor    = 3 * time.Second // leadership moves away before a planned stop
 	maxRecent      = 64              // settled writes remembered at a box without a replica
-	settleTogether = 32              // writes of one space that are sent side by side
+	settleTogether = 32              // writes of one space that are sent side by side, at first
+)
+
+// How many more are sent side by side; see window.
+const (
+	settleLately = 500 * time.Millisecond
+	settleAtMost = 128 // each may need a stream to its leader, and a connection has 256
 )

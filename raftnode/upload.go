@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/exchange"
 	"redhen/raftnode/garbage"
 	"redhen/raftnode/manifest"
 )
@@ -129,7 +130,9 @@ func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 			}
 		}
 		u.stored.Add(int64(len(b)))
-		u.ahead.add(h)
+		if u.came.Load() > exchange.Small { // else it is all here, and goes with its write
+			u.ahead.add(h)
+		}
 		return nil
 	}, func() bool {
 		h = chunk.Sum(b)

@@ -68,6 +68,7 @@ type Store struct {
 	stopped atomic.Bool   // a folder could not be synced
 	reads   atomic.Uint64
 	losses  *losses
+	news    news
 	fresh   atomic.Pointer[sync.Map] // the chunks written since Open, until Newest was asked
 
 	writing sync.RWMutex // see book

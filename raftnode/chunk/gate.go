@@ -20,7 +20,13 @@ func (s *Store) Through(gate Gate) Entrance { return Entrance{s, gate} }
 func (e Entrance) Put(b []byte) (Hash, error) {
 	c := checksumOf(b)
 	h := Sum(b)
-	if err := e.s.put(h, b, e.gate); err != nil {
+	isNew := func(h Hash, n int64) (func(bool), error) {
+		if n < Size { // a file of many chunks would crowd out the small ones
+			e.s.news.add(h)
+		}
+		return e.gate(h, n)
+	}
+	if err := e.s.put(h, b, isNew); err != nil {
 		return Hash{}, fmt.Errorf("put chunk: %w", err)
 	}
 	e.s.stampChunk(h, c)

@@ -129,6 +129,7 @@ func New(cfg Config) (*Exchange, error) {
 	x.lanes.open = make(map[lane]seats)
 	x.serve(haveService, x.serveHave)
 	x.serve(putService, x.servePut)
+	x.serve(roundService, x.serveRound)
 	x.serve(getService, x.serveGet)
 	x.serve(fileService, x.serveFile)
 	return x, nil

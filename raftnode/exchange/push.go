@@ -44,6 +44,11 @@ func (x *Exchange) ask(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (ha
 	if err := f.write(question{Hashes: hs, Lease: leaseTime.Milliseconds()}); err != nil {
 		return nil, err
 	}
+	return f.readHave(len(hs))
+}
+
+// readHave reads the answer to a question about n chunks.
+func (f *flow) readHave(n int) ([]bool, error) {
 	var a answer
 	if err := f.read(&a); err != nil {
 		return nil, noEOF(err)
@@ -51,26 +56,31 @@ func (x *Exchange) ask(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (ha
 	if err := a.Code.err(); err != nil {
 		return nil, err
 	}
-	if len(a.Have) != len(hs) {
-		return nil, final{fmt.Errorf("%w: %d answers to %d hashes", errProtocol, len(a.Have), len(hs))}
+	if len(a.Have) != n {
+		return nil, final{fmt.Errorf("%w: %d answers to %d hashes", errProtocol, len(a.Have), n)}
 	}
 	return a.Have, nil
 }
 
 func (x *Exchange) serveHave(_ context.Context, from ident.BoxID, f *flow) error {
 	for {
-		var q question
-		if err := f.read(&q); err != nil {
+		if _, err := x.answerHave(from, f); err != nil {
 			return clean(err)
 		}
-		have, err := x.cfg.Chunks.LeaseTo(chunk.Holder(string(from)), q.Hashes, q.until(x.cfg.Now()))
-		if err != nil {
-			x.cfg.Logger.Warn("lease chunks for another box", "err", err)
-		}
-		if err := f.write(answer{Code: codeOf(err), Have: have}); err != nil {
-			return err
-		}
 	}
+}
+
+// answerHave answers one question, and reports whether its chunks are leased. The error is the stream's.
+func (x *Exchange) answerHave(from ident.BoxID, f *flow) (leased bool, _ error) {
+	var q question
+	if err := f.read(&q); err != nil {
+		return false, err
+	}
+	have, err := x.cfg.Chunks.LeaseTo(chunk.Holder(string(from)), q.Hashes, q.until(x.cfg.Now()))
+	if err != nil {
+		x.cfg.Logger.Warn("lease chunks for another box", "err", err)
+	}
+	return err == nil, f.write(answer{Code: codeOf(err), Have: have})
 }
 
 // clean makes the end of the other side's questions no error.
