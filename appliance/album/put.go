@@ -13,9 +13,6 @@ import (
 // CaptionProp is the property in which an import keeps what stood under a photo.
 const CaptionProp = "redhen:caption"
 
-// putters is how many files are put in at once: each waits for the other houses.
-const putters = 8
-
 // Count tells what became of some files.
 type Count struct {
 	// New were put in; Same were there already, with their name and their bytes.
@@ -29,7 +26,7 @@ type Count struct {
 // so after an error it can be done again. Dates and captions go along; hearts and what apps noted do not.
 func Put(ctx context.Context, to *space.FS, dir string, from *space.FS, paths ...string) (Count, error) {
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(putters)
+	group.SetLimit(space.SideBySide)
 	p := &putting{to: to, from: from, group: group, count: Count{Paths: map[string]string{}}}
 	var err error
 	for i := 0; i < len(paths) && err == nil; i++ {

@@ -31,6 +31,9 @@ const (
 	maxShown = 200
 )
 
+// readTogether is how many comments are read at once: each may be at another house.
+const readTogether = 8
+
 // Why a heart or a comment is refused.
 var (
 	// ErrComment: it is empty or too long.
@@ -202,7 +205,7 @@ func (a About) Said(ctx context.Context) (s Said, err error) {
 	said = said[max(0, len(said)-maxShown):]
 	s.Comments = make([]Comment, len(said))
 	var readers errgroup.Group
-	readers.SetLimit(putters)
+	readers.SetLimit(readTogether)
 	for i, info := range said {
 		readers.Go(func() error {
 			text, err := a.read(ctx, info.Path)

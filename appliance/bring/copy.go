@@ -9,14 +9,19 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"redhen/appliance/bring/pile"
 	"redhen/appliance/space"
 )
 
-// copiers is how many files are under way at once: each waits for the other houses, and
-// holds manifest.InFlight chunks.
-const copiers = 4
+// Several files are under way at once, for each waits for the other houses: so many that hold
+// manifest.InFlight chunks, or smallOnes in the place of each.
+const (
+	copiers   = 4
+	smallOnes = 16
+	smallSize = 256 << 10
+)
 
 // Copy brings in what waits, the newest first. What cannot be read is named, and passed over.
 // After an error, such as space.ErrFull or ErrGone, it may be called again. cfg is as for Look,
@@ -78,9 +83,17 @@ func (c *copying) fitting(room int64) (items []*item) {
 
 func (c *copying) round(ctx context.Context, items []*item) error {
 	group, going := errgroup.WithContext(ctx)
-	group.SetLimit(copiers)
+	memory := semaphore.NewWeighted(copiers * smallOnes)
 	for _, it := range items {
+		weight := int64(smallOnes)
+		if it.Size <= smallSize {
+			weight = 1
+		}
+		if memory.Acquire(going, weight) != nil {
+			break
+		}
 		group.Go(func() error {
+			defer memory.Release(weight)
 			switch {
 			case going.Err() != nil:
 				return nil

@@ -31,7 +31,7 @@ func (f *Files) Undo(ctx context.Context, id ID, tell func(Undone)) (done Undone
 	done.Changed = changed
 	var mu sync.Mutex // guards done
 	group, going := errgroup.WithContext(ctx)
-	group.SetLimit(2 * copiers)
+	group.SetLimit(copiers * smallOnes)
 	for _, i := range files {
 		group.Go(func() error {
 			gone, err := f.remove(going, i)

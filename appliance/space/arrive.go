@@ -168,17 +168,11 @@ func Numbered(name string, n int) string {
 // ArriveFolder makes a directory and all above it, unless they are there; a file that has
 // one of the names keeps it. It returns where the directory is.
 func (f *FS) ArriveFolder(ctx context.Context, p string) (string, error) {
-	p, err := Clean(p)
-	if err != nil || p == "/" {
-		return p, err
-	}
-	if tooDeep(p) {
-		return "", ErrTooDeep
-	}
-	dir, name := Split(p)
-	if dir, err = f.ArriveFolder(ctx, dir); err != nil {
-		return "", err
-	}
+	return f.Folders().Arrive(ctx, p)
+}
+
+// folderIn is ArriveFolder of a name in a directory that is there.
+func (f *FS) folderIn(ctx context.Context, dir, name string) (string, error) {
 	for n := 1; ; n++ {
 		at, err := f.folderAt(ctx, Join(dir, Numbered(name, n)))
 		if !errors.Is(err, ErrExists) {

@@ -96,14 +96,17 @@ type Config struct {
 }
 
 // FS is one account's view of one space. It may be used from many goroutines.
-type FS struct{ cfg Config }
+type FS struct {
+	cfg      Config
+	fetching chan struct{} // one for each content that is being fetched
+}
 
 // New returns the account's view.
 func New(cfg Config) *FS {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &FS{cfg}
+	return &FS{cfg, make(chan struct{}, fetchers)}
 }
 
 // Info describes a file or directory.

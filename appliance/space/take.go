@@ -43,10 +43,19 @@ func (f *FS) Take(ctx context.Context, from *FS, src, dst string, props ...strin
 	return f.arrive(ctx, dst, c, ownTime(e), kept)
 }
 
+// fetchers is how many contents one view fetches at once: each holds a few chunks in memory.
+const fetchers = 8
+
 // fetch sees to it that a write of this space can name a content of another.
 func (f *FS) fetch(ctx context.Context, from *FS, c manifest.Content) (manifest.Content, error) {
 	if h, ok := from.cfg.Store.(Holder); ok && h.Holds(ctx, c) {
 		return c, nil
+	}
+	select {
+	case f.fetching <- struct{}{}:
+		defer func() { <-f.fetching }()
+	case <-ctx.Done():
+		return manifest.Content{}, ctx.Err()
 	}
 	file := from.Kept(ctx, c)
 	defer file.Close()

@@ -50,9 +50,6 @@ func allowed(src, dst slot, overwrite bool) error {
 	return nil
 }
 
-// copiers is how many files of a directory are copied at once: each waits for the other houses.
-const copiers = 8
-
 // Copy gives the bytes of a file, or of all files of a directory, a second name.
 // No byte is copied. It is not one step: if it breaks off, a part of a directory is there.
 func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (Answer, error) {
@@ -99,55 +96,66 @@ func (f *FS) copyOver(ctx context.Context, from string, e catalog.Entry, dst slo
 
 // copyTo copies one entry and what is below it.
 func (f *FS) copyTo(ctx context.Context, from string, e catalog.Entry, dst slot, opt CopyOptions) (Answer, error) {
-	if !e.IsDir {
-		e, err := opt.source(f).stat(ctx, from) // a list has no contents
-		if err == nil && opt.from != nil {
-			e.Content, err = f.fetch(ctx, opt.from, e.Content)
-		}
-		if err != nil {
-			return Answer{}, err
-		}
-		op := catalog.Op{Kind: catalog.Put, Dir: dst.dir.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: opt.props(e)}
-		if dst.entry != nil {
-			op.Node, op.Base = dst.entry.Node, dst.entry.Version
-		}
-		return f.write(ctx, dst, op, opt.Insist)
-	}
-	a, err := f.mkdir(ctx, dst, opt.props(e), opt.WriteOptions)
-	if err != nil || opt.Shallow {
+	a, err := f.copyOne(ctx, from, e, dst, opt)
+	if err != nil || !e.IsDir || opt.Shallow {
 		return a, err
 	}
-	kept, err := f.copyInto(ctx, from, catalog.Entry{Node: a.Info.Node, IsDir: true}, a.Info.Path, opt)
-	if kept > 0 {
-		a.Kept = min(a.Kept, kept)
-	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(SideBySide)
+	c := &copying{to: f, opt: opt, group: group}
+	c.least.add(a.Kept)
+	group.Go(func() error { return c.into(ctx, from, a.Info) })
+	err = group.Wait()
+	a.Kept = c.least.n
 	return a, err
 }
 
-// copyInto copies the members of a directory and returns the fewest houses that
-// have one of them, 0 when there are none.
-func (f *FS) copyInto(ctx context.Context, from string, dir catalog.Entry, to string, opt CopyOptions) (int, error) {
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(copiers)
-	var least fewest
-	err := opt.source(f).each(groupCtx, from, func(e catalog.Entry) error {
-		one := func() error {
-			a, err := f.copyTo(groupCtx, Join(from, e.Name), e, slot{path: Join(to, e.Name), name: e.Name, dir: dir}, opt)
-			if err == nil {
-				least.add(a.Kept)
-			}
-			return err
-		}
-		if e.IsDir { // one directory after the other, or the copiers would multiply
-			return one()
-		}
-		group.Go(one)
-		return nil
-	})
-	if groupErr := group.Wait(); groupErr != nil {
-		err = groupErr
+// copyOne copies a file, or a directory without what is in it.
+func (f *FS) copyOne(ctx context.Context, from string, e catalog.Entry, dst slot, opt CopyOptions) (Answer, error) {
+	if e.IsDir {
+		return f.mkdir(ctx, dst, opt.props(e), opt.WriteOptions)
 	}
-	return least.n, err
+	e, err := opt.source(f).stat(ctx, from) // a list has no contents
+	if err == nil && opt.from != nil {
+		e.Content, err = f.fetch(ctx, opt.from, e.Content)
+	}
+	if err != nil {
+		return Answer{}, err
+	}
+	op := catalog.Op{Kind: catalog.Put, Dir: dst.dir.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: opt.props(e)}
+	if dst.entry != nil {
+		op.Node, op.Base = dst.entry.Node, dst.entry.Version
+	}
+	return f.write(ctx, dst, op, opt.Insist)
+}
+
+// copying is the copy of a tree: its files and directories go side by side, each behind the directory that it is in.
+type copying struct {
+	to    *FS
+	opt   CopyOptions
+	group *errgroup.Group
+	least fewest // houses that have one of them
+}
+
+// into copies the members of a directory. It does not wait for those that it finds a goroutine for.
+func (c *copying) into(ctx context.Context, from string, dir Info) error {
+	return c.opt.source(c.to).each(ctx, from, func(e catalog.Entry) error {
+		one := func() error {
+			dst := slot{path: Join(dir.Path, e.Name), name: e.Name, dir: catalog.Entry{Node: dir.Node, IsDir: true}}
+			a, err := c.to.copyOne(ctx, Join(from, e.Name), e, dst, c.opt)
+			if err != nil {
+				return err
+			}
+			if c.least.add(a.Kept); !e.IsDir {
+				return nil
+			}
+			return c.into(ctx, Join(from, e.Name), a.Info)
+		}
+		if ctx.Err() != nil || c.group.TryGo(one) {
+			return ctx.Err()
+		}
+		return one()
+	})
 }
 
 // fewest is the smallest of the numbers added, 0 before the first.

@@ -134,9 +134,12 @@ func (s *search) linksTo(node catalog.NodeID, name string, own bool) {
 func (t Trash) takeOut(ctx context.Context, who ident.AccountID, a Album) error {
 	store, out := t.Open(a.space), map[catalog.NodeID]bool{}
 	fs := space.New(space.Config{Store: store, Account: who})
-	for _, file := range a.Mine {
-		if _, err := fs.Remove(ctx, file.Path, space.WriteOptions{IfMatch: []string{file.ETag()}}); err != nil {
-			return err
+	_, errs := space.Each(a.Mine, func(file space.Info) (space.Answer, error) {
+		return fs.Remove(ctx, file.Path, space.WriteOptions{IfMatch: []string{file.ETag()}})
+	})
+	for i, file := range a.Mine {
+		if errs[i] != nil {
+			return errs[i]
 		}
 		out[file.Node] = true
 	}

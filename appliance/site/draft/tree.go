@@ -14,9 +14,6 @@ import (
 	"redhen/raftnode/catalog"
 )
 
-// sideBySide is how many writes wait for the other houses at once.
-const sideBySide = 128
-
 // tree is a folder with all that is in it, by paths from its top: "img/a.jpg".
 type tree struct {
 	path  string
@@ -115,7 +112,7 @@ func (d Draft) sameBytes(ctx context.Context, a, b tree, name string) (bool, err
 // each does something for all, side by side, until the first error.
 func each[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(sideBySide)
+	group.SetLimit(space.SideBySide)
 	for _, one := range all {
 		if groupCtx.Err() == nil {
 			group.Go(func() error { return do(groupCtx, one) })

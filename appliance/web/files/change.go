@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"net/url"
@@ -233,26 +234,26 @@ func (p place) remove() error {
 
 // undo brings back what was removed: one thing, or several.
 func (p place) undo(f *page.Form) error {
-	var a space.Answer
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxPicked {
 		return space.ErrTooMany
 	}
-	for _, id := range ids {
+	answers, errs := space.Each(ids, func(id string) (space.Answer, error) {
 		node, err := nodeOf(id)
 		if err != nil {
-			return err
+			return space.Answer{}, err
 		}
-		if a, err = p.fs.Undo(p.R.Context(), node, space.WriteOptions{}); err != nil {
-			return err
-		}
+		return p.fs.Undo(p.R.Context(), node, space.WriteOptions{})
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return err
 	}
 	switch len(ids) {
 	case 0:
 		return space.ErrNotFound
 	case 1:
-		dir, _ := space.Split(a.Info.Path)
-		return p.backTo(dir, p.result("did.undo", a))
+		dir, _ := space.Split(answers[0].Info.Path)
+		return p.backTo(dir, p.result("did.undo", answers[0]))
 	}
 	return p.backTo(p.path, page.Note{Text: p.Say("several.undone", "n", len(ids))})
 }

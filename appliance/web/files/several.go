@@ -81,16 +81,15 @@ func (p place) moveSeveral(infos []space.Info, dir string) error {
 	if err != nil {
 		return err
 	}
-	var t tally
-	for _, info := range infos {
-		if to == p.path {
-			break
-		}
-		a, err := p.fs.Move(p.R.Context(), info.Path, space.Join(to, info.Name), space.MoveOptions{})
-		t.add(p, info, a, err)
-	}
-	if len(t.names) == 0 && len(t.lines) == 0 {
+	if to == p.path || len(infos) == 0 {
 		return p.backTo(p.path, page.Note{Text: p.Say("did.nothing")})
+	}
+	answers, errs := space.Each(infos, func(info space.Info) (space.Answer, error) {
+		return p.fs.Move(p.R.Context(), info.Path, space.Join(to, info.Name), space.MoveOptions{})
+	})
+	var t tally
+	for i, info := range infos {
+		t.add(p, info, answers[i], errs[i])
 	}
 	n := p.tallied(t, p.Say("several.moved", "n", len(t.names), "name", t.first(), "to", folderName(to, p.top())))
 	if len(t.names) > 0 {
@@ -102,11 +101,13 @@ func (p place) moveSeveral(infos []space.Info, dir string) error {
 func (p place) removeSeveral(infos []space.Info) error {
 	var t tally
 	var nodes []string
-	for _, info := range infos {
-		a, err := p.fs.Remove(p.R.Context(), info.Path, space.WriteOptions{})
-		a.Info.Name = info.Name
-		t.add(p, info, a, err)
-		if err == nil {
+	answers, errs := space.Each(infos, func(info space.Info) (space.Answer, error) {
+		return p.fs.Remove(p.R.Context(), info.Path, space.WriteOptions{})
+	})
+	for i, info := range infos {
+		answers[i].Info.Name = info.Name
+		t.add(p, info, answers[i], errs[i])
+		if errs[i] == nil {
 			nodes = append(nodes, info.Node.String())
 		}
 	}

@@ -52,7 +52,7 @@ func (v *view) duplicates() error {
 // removeExtra removes those of the paths that are extra copies now, whatever they were when
 // the page was shown: one of each stays, and has the heart that a copy had.
 func (v *view) removeExtra(o *photos.Order, paths []string, back string) error {
-	var r removal
+	var extras []string
 	groups, _ := o.Duplicates()
 	for _, g := range groups {
 		for _, path := range g.Paths[1:] {
@@ -64,9 +64,11 @@ func (v *view) removeExtra(o *photos.Order, paths []string, back string) error {
 					return err
 				}
 			}
-			r.add(v, path)
+			extras = append(extras, path)
 		}
 	}
+	var r removal
+	r.all(v, extras)
 	v.Tell(back, r.note(v, v.Say("twins.removed", "n", len(r.nodes)), len(r.nodes), back))
 	return nil
 }

@@ -117,12 +117,23 @@ type removal struct {
 	lines []string // which are not, and why
 }
 
-// add removes a file, and reports whether it is gone.
-func (r *removal) add(v *view, path string) bool {
-	info, err := v.fs.Stat(v.R.Context(), path)
-	if err == nil {
-		_, err = v.fs.Remove(v.R.Context(), path, space.WriteOptions{})
+// all removes files, side by side, and returns those that stay.
+func (r *removal) all(v *view, paths []string) (stay map[string]bool) {
+	answers, errs := space.Each(paths, func(path string) (a space.Answer, err error) {
+		if a.Info, err = v.fs.Stat(v.R.Context(), path); err == nil {
+			_, err = v.fs.Remove(v.R.Context(), path, space.WriteOptions{})
+		}
+		return a, err
+	})
+	stay = map[string]bool{}
+	for i, path := range paths {
+		stay[path] = !r.add(v, path, answers[i].Info, errs[i])
 	}
+	return stay
+}
+
+// add notes what became of a file, and reports whether it is gone.
+func (r *removal) add(v *view, path string, info space.Info, err error) bool {
 	switch {
 	case err == nil:
 		r.nodes = append(r.nodes, info.Node.String())
@@ -167,12 +178,9 @@ func (v *view) remove(o *photos.Order, list []photos.Photo, next, back string) e
 	}
 	var r removal
 	gone, copies := 0, 0
+	stay := r.all(v, slices.Concat(files...))
 	for i, paths := range files {
-		whole := true
-		for _, path := range paths {
-			whole = r.add(v, path) && whole
-		}
-		if whole {
+		if !slices.ContainsFunc(paths, func(path string) bool { return stay[path] }) {
 			gone, copies = gone+1, copies+list[i].Copies-1
 		}
 	}
@@ -193,15 +201,18 @@ func (v *view) undo(f *page.Form, back string) error {
 	if len(ids) > maxRemoved {
 		return space.ErrTooMany
 	}
-	undone := 0
-	for _, id := range ids {
+	_, errs := space.Each(ids, func(id string) (space.Answer, error) {
 		var node catalog.NodeID
 		b, err := hex.DecodeString(id)
 		if err != nil || len(b) != len(node) {
-			return space.ErrNotFound
+			return space.Answer{}, space.ErrNotFound
 		}
 		copy(node[:], b)
-		switch _, err := v.fs.Undo(v.R.Context(), node, space.WriteOptions{}); {
+		return v.fs.Undo(v.R.Context(), node, space.WriteOptions{})
+	})
+	undone := 0
+	for _, err := range errs {
+		switch {
 		case err == nil:
 			undone++
 		case !errors.Is(err, space.ErrNotFound): // else it is back already
