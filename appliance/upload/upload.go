@@ -5,6 +5,8 @@
 // one is here does the file get its name. An upload that was left gives way when others
 // need its place: what is here of it stays in the store, and it goes on from there. A box
 // that restarts forgets what was half here, and the file begins anew.
+//
+// Small files come many in one request, and are stored side by side: see Crowd and Uploads.Bundle.
 package upload
 
 import (
@@ -17,6 +19,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"redhen/appliance/space"
 	"redhen/provision/ident"
@@ -79,11 +83,13 @@ const Endless = math.MaxInt64
 type Uploads struct {
 	now func() time.Time
 
-	places sync.Mutex // held while an upload looks for a place to be stored
+	memory *semaphore.Weighted // bytes of crowds
+	places sync.Mutex          // held while an upload looks for a place to be stored
 
-	mu     sync.Mutex // guards what follows
-	byID   map[string]*entry
-	closed bool
+	mu      sync.Mutex // guards what follows
+	byID    map[string]*entry
+	bundles map[bundleKey]*bundle
+	closed  bool
 }
 
 // New returns no uploads. A nil now is time.Now.
@@ -91,7 +97,7 @@ func New(now func() time.Time) *Uploads {
 	if now == nil {
 		now = time.Now
 	}
-	return &Uploads{now: now, byID: map[string]*entry{}}
+	return &Uploads{now: now, memory: semaphore.NewWeighted(crowdBytes), byID: map[string]*entry{}, bundles: map[bundleKey]*bundle{}}
 }
 
 // Begin begins an upload, or finds the one of the same file that is under way, and
@@ -284,8 +290,16 @@ func (u *Uploads) Close() {
 	open := slices.Collect(maps.Values(u.byID))
 	clear(u.byID)
 	u.closed = true
+	bundles := slices.Collect(maps.Values(u.bundles))
+	for _, b := range bundles {
+		b.stop()
+	}
 	u.mu.Unlock()
 	for _, e := range open {
 		e.end()
+	}
+	for _, b := range bundles {
+		b.turn <- struct{}{}
+		<-b.turn
 	}
 }

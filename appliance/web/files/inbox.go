@@ -42,14 +42,16 @@ func (p *Pages) Receive(q *page.Request, in *Inbox) error {
 	return at.upload()
 }
 
-// Begin begins an upload in pieces. The pattern of its address ends in {path...}: the name
+// Begin begins an upload in pieces, or takes a bundle. The pattern of its address ends in {path...}: the name
 // of the file, below the folders that it had at its sender.
 func (p *Pages) Begin(q *page.Request, in *Inbox) error {
 	q.R.SetPathValue("path", space.Fit(q.R.PathValue("path")))
 	at, err := p.inbox(q, in)
 	switch {
 	case err != nil:
-		return at.refusePiece(err)
+		return at.refuseBundle(err)
+	case q.R.URL.Query().Get("bundle") != "":
+		return at.takeBundle(q.R.URL.Query().Get("bundle"))
 	case q.R.FormValue("folder") != "":
 		return at.answerFolder((&url.URL{Path: q.R.URL.Path}).EscapedPath())
 	}
@@ -67,11 +69,11 @@ func (p *Pages) Report(q *page.Request, in *Inbox) error {
 
 // Arrived returns the file that an upload of whoever asks has become; space.ErrNotFound before that.
 func (p *Pages) Arrived(q *page.Request, id string) (space.Info, error) {
-	st, err := p.uploads.Look(q.Who.Account, id)
-	if err != nil || !st.Done {
+	files := (&request{p, q}).arrivals(id)
+	if len(files) != 1 {
 		return space.Info{}, space.ErrNotFound
 	}
-	return st.Answer.Info, nil
+	return files[0].Info, nil
 }
 
 // Zip sends files of a space as NAME.zip.

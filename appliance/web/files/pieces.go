@@ -15,7 +15,7 @@ import (
 )
 
 // The protocol of uploads in pieces, for the script of the pages; without it the
-// same form sends everything at once. All answers are JSON.
+// same form sends everything at once. Small files come in bundles: see member. All answers are JSON.
 //
 //	POST /upload/SPACE/PATH?size=N&modified=MS   begins, or finds what is under way: {"id", "at"}; files that are
 //	                                             alike in all that differ by &key=…
@@ -35,6 +35,8 @@ type pieceAnswer struct {
 	Why   string `json:"why,omitempty"`
 	Again bool   `json:"again,omitempty"`
 	Draw  string `json:"draw,omitempty"` // see Inbox
+
+	Files []memberAnswer `json:"files,omitempty"` // of a bundle
 }
 
 func (q *request) answerPiece(code int, a pieceAnswer) error {
@@ -62,12 +64,18 @@ func (q *request) pieceState(id string, st upload.State, err error) error {
 		a.Why = q.Say("upload.unknown")
 		return q.answerPiece(http.StatusNotFound, a)
 	}
+	why := q.explain(err)
+	a.Why, a.Again = why.String(), errors.Is(err, space.ErrCut)
+	return q.answerPiece(why.Status, a)
+}
+
+// explain says why an upload went wrong, and logs what nobody can explain.
+func (q *request) explain(err error) space.Trouble {
 	why := space.ExplainIn(q.Words, err)
 	if why.Status == http.StatusInternalServerError {
 		q.Logger.Error("upload", "err", err)
 	}
-	a.Why, a.Again = why.String(), errors.Is(err, space.ErrCut)
-	return q.answerPiece(why.Status, a)
+	return why
 }
 
 // coming is a file on its way to its place.
@@ -75,18 +83,23 @@ type coming struct {
 	*space.FS
 	path     string
 	modified time.Time
-	inbox    *Inbox // if not nil, it says where the name of path goes
+	inbox    *Inbox         // if not nil, it says where the name of path goes
+	below    bool           // the folders of path are made if they are missing
+	folders  *space.Folders // of the files that come with it
 }
 
 var _ upload.Store = coming{}
 
 // Name implements upload.Store.
 func (a coming) Name(ctx context.Context, c manifest.Content) (space.Answer, error) {
-	if a.inbox == nil {
+	if a.inbox == nil && !a.below {
 		return a.Arrive(ctx, a.path, c, a.modified)
 	}
-	_, name := space.Split(a.path)
-	dir, err := a.ArriveFolder(ctx, a.inbox.Folder(ctx, a.FS, name, c, a.modified))
+	dir, name := space.Split(a.path)
+	if a.inbox != nil {
+		dir = a.inbox.Folder(ctx, a.FS, name, c, a.modified)
+	}
+	dir, err := a.folders.Arrive(ctx, dir)
 	if err != nil {
 		return space.Answer{}, err
 	}
@@ -97,7 +110,10 @@ func (q *request) beginUpload() error {
 	q.R.SetPathValue("path", space.Fit(q.R.PathValue("path")))
 	p, err := q.place()
 	if err != nil {
-		return q.refusePiece(err)
+		return q.refuseBundle(err)
+	}
+	if key := q.R.URL.Query().Get("bundle"); key != "" {
+		return p.takeBundle(key)
 	}
 	if q.R.FormValue("folder") != "" {
 		at, err := p.fs.ArriveFolder(q.R.Context(), p.path)
@@ -125,7 +141,7 @@ func (p place) beginFile() error {
 		return q.refusePiece(err)
 	}
 	f := upload.File{Owner: q.Who.Account, Space: p.space, Path: p.path, Size: size, Key: q.R.FormValue("key")}
-	a := coming{FS: p.fs, path: p.path, inbox: p.inbox}
+	a := coming{FS: p.fs, path: p.path, inbox: p.inbox, folders: p.fs.Folders()}
 	if p.inbox != nil {
 		f.Space = "" // it is no upload to that path
 	}
@@ -213,8 +229,8 @@ func (p place) uploaded() error {
 	}
 	var u uploaded
 	for _, id := range p.R.Form["id"] {
-		if st, err := p.uploads.Look(p.Who.Account, id); err == nil && st.Done {
-			u.add(p, st.Answer)
+		for _, a := range p.arrivals(id) {
+			u.add(p, a)
 		}
 	}
 	if more, err := strconv.Atoi(f.Get("more")); err == nil && more > 0 && u.stored > 0 {
@@ -224,11 +240,11 @@ func (p place) uploaded() error {
 	for i, name := range names {
 		if i < len(whys) {
 			u.bad = true
-			u.lines = append(u.lines, p.Say("upload.failed", "name", name, "why", whys[i]))
+			u.say(p.Say("upload.failed", "name", name, "why", whys[i]))
 		}
 	}
 	if more, err := strconv.Atoi(f.Get("unnamed")); err == nil && more > 0 {
-		u.lines = append(u.lines, p.Say("upload.failed.more", "n", more))
+		u.unsaid += more
 	}
 	if p.inbox != nil {
 		return p.tell(&u)

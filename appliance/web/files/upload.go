@@ -3,12 +3,18 @@ package files
 import (
 	"errors"
 	"io"
-	"mime/multipart"
 	"path"
 	"strings"
 
 	"redhen/appliance/space"
+	"redhen/appliance/upload"
 	"redhen/appliance/web/page"
+)
+
+// Of the files of one upload so many are remembered, and of so many something is said by name.
+const (
+	maxHere = 10_000
+	maxSaid = 100
 )
 
 // uploaded is what became of the files of one upload.
@@ -21,6 +27,7 @@ type uploaded struct {
 	paths  map[string]bool // of those that are new
 	beside []space.Answer  // those whose name something else has
 	lines  []string
+	unsaid int // lines that were too many
 	bad    bool
 }
 
@@ -36,18 +43,15 @@ func (p place) upload() error {
 		return errors.Join(page.ErrTooLarge, err)
 	}
 	var u uploaded
-	for {
-		part, err := mr.NextPart()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			u.failed(p, "", errors.Join(space.ErrCut, err))
-			break
-		}
+	crowd, folders := p.uploads.Crowd(), p.fs.Folders()
+	part, err := mr.NextPart()
+	for ; err == nil; part, err = mr.NextPart() {
 		if part.FileName() != "" {
-			p.store(&u, part, body.left)
+			crowd.Add(p.R.Context(), p.ofForm(&u, part.FileName(), folders), space.Expect(part, body.left))
 		}
+	}
+	if crowd.Wait(); !errors.Is(err, io.EOF) {
+		u.failed(p, "", errors.Join(space.ErrCut, err))
 	}
 	if p.inbox != nil {
 		return p.tell(&u)
@@ -73,21 +77,20 @@ func (b *formBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (p place) store(u *uploaded, part *multipart.Part, left int64) {
-	name := path.Base(space.Fit(strings.ReplaceAll(part.FileName(), `\`, "/")))
-	c, err := p.fs.Keep(p.R.Context(), space.Expect(part, left))
-	var a space.Answer
-	if err == nil {
-		a, err = coming{FS: p.fs, path: space.Join(p.path, name), inbox: p.inbox}.Name(p.R.Context(), c)
-	}
-	if err != nil {
+// ofForm says where a file of a form goes, and has u told what became of it.
+func (p place) ofForm(u *uploaded, sent string, folders *space.Folders) upload.Coming {
+	name := path.Base(space.Fit(strings.ReplaceAll(sent, `\`, "/")))
+	store := coming{FS: p.fs, path: space.Join(p.path, name), inbox: p.inbox, folders: folders}
+	return upload.Coming{Name: name, Store: store, Tell: func(a space.Answer, err error) {
+		if err == nil {
+			u.add(p, a)
+			return
+		}
 		if p.R.Context().Err() == nil && !errors.Is(err, space.ErrBadName) {
 			p.Logger.Info("upload", "err", err)
 		}
 		u.failed(p, name, err)
-		return
-	}
-	u.add(p, a)
+	}}
 }
 
 // empty reports whether nothing was sent.
@@ -95,7 +98,10 @@ func (u *uploaded) empty() bool { return u.stored+u.same == 0 && !u.bad }
 
 // add counts one that is here.
 func (u *uploaded) add(p place, a space.Answer) {
-	u.last, u.here = a.Info.Name, append(u.here, a.Info)
+	remembered := len(u.here) < maxHere
+	if u.last = a.Info.Name; remembered {
+		u.here = append(u.here, a.Info)
+	}
 	if a.Same {
 		u.same++
 		return
@@ -103,14 +109,17 @@ func (u *uploaded) add(p place, a space.Answer) {
 	if u.stored == 0 || a.Kept < u.kept {
 		u.kept = a.Kept
 	}
-	u.stored++
+	if u.stored++; !remembered {
+		u.beside = nil // it is not known any more which came together
+		return
+	}
 	if u.paths == nil {
 		u.paths = map[string]bool{}
 	}
 	u.paths[a.Info.Path] = true
 	switch {
 	case a.Beside:
-		u.lines = append(u.lines, p.Say("beside", "name", a.Info.Name))
+		u.say(p.Say("beside", "name", a.Info.Name))
 	case a.Meant != "":
 		u.beside = append(u.beside, a)
 	}
@@ -121,7 +130,15 @@ func (u *uploaded) failed(p place, name string, err error) {
 	if name == "" {
 		name = p.Say("upload.rest")
 	}
-	u.lines = append(u.lines, p.Say("upload.failed", "name", name, "why", space.ExplainIn(p.Words, err).String()))
+	u.say(p.Say("upload.failed", "name", name, "why", space.ExplainIn(p.Words, err).String()))
+}
+
+func (u *uploaded) say(line string) {
+	if len(u.lines) < maxSaid {
+		u.lines = append(u.lines, line)
+	} else {
+		u.unsaid++
+	}
 }
 
 func (u *uploaded) note(p place) page.Note {
@@ -140,7 +157,9 @@ func (u *uploaded) note(p place) page.Note {
 	if p.inbox == nil { // else nobody chose their places
 		u.offer(p, &n)
 	}
-	n.Lines = append(n.Lines, u.lines...)
+	if n.Lines = append(n.Lines, u.lines...); u.unsaid > 0 {
+		n.Lines = append(n.Lines, p.Say("upload.failed.more", "n", u.unsaid))
+	}
 	return n
 }
 

@@ -28,27 +28,21 @@ const inside = async (folder) => {
   }
 };
 
-const walk = async (entry, dir, out) => {
-  if (!worth(entry)) return;
+// walk returns the items of entries, in their order. All are asked for at once: each answer takes the browser a moment.
+const walk = async (entries, dir) => (await Promise.all(entries.filter(worth).map(async (entry) => {
   try {
-    if (entry.isFile) {
-      out.push(itemOf(await new Promise((resolve, reject) => entry.file(resolve, reject)), dir));
-      return;
-    }
+    if (entry.isFile) return itemOf(await new Promise((resolve, reject) => entry.file(resolve, reject)), dir);
     const within = [...dir, entry.name];
     const list = await inside(entry);
-    for (const one of list) await walk(one, within, out);
-    if (!list.length) out.push({ empty: true, dir: within, name: entry.name, size: 0 });
+    return list.length ? await walk(list, within) : { empty: true, dir: within, name: entry.name, size: 0 };
   } catch { // gone, or not for this person: it is named, and the rest goes on
-    out.push({ dir, name: entry.name, size: 0, unreadable: true });
+    return { dir, name: entry.name, size: 0, unreadable: true };
   }
-};
+}))).flat();
 
 export const dropped = async (transfer) => {
   const entries = [...transfer.items].map((item) => item.webkitGetAsEntry?.()).filter(Boolean); // before the first await
   const files = [...transfer.files];
   if (!entries.length) return chosen(files);
-  const out = [];
-  for (const entry of entries) await walk(entry, [], out);
-  return numbered(out);
+  return numbered(await walk(entries, []));
 };

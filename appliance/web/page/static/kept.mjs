@@ -36,7 +36,7 @@ const change = async (fn) => {
   await over;
 };
 
-const record = ({ file, taken, sent, ...rest }) => rest; // what is worth storing of an item
+const record = ({ file, files, taken, sent, request, ...rest }) => rest; // what is worth storing of an item
 const partsOf = (item) => IDBKeyRange.bound([item.key, 0], [item.key, Infinity]);
 
 // note keeps what is known of items, without their bytes.

@@ -1,7 +1,9 @@
 // Sending files. It begins when they are chosen or dropped, and goes in pieces: when the
 // line breaks, or the phone sleeps, each goes on where it was. It goes on, too, when people
-// look at other pages: see kept.mjs. Without scripts the same form sends everything at once.
+// look at other pages: see kept.mjs. Small files go many at once: see bundle.mjs. Without scripts
+// the same form sends everything at once.
 import * as kept from "./kept.mjs";
+import { bundled, filesOf, joined, rest } from "./bundle.mjs";
 import { chosen, dropped } from "./chosen.mjs";
 
 const template = document.getElementById("sending");
@@ -9,14 +11,14 @@ const panel = template.content.firstElementChild; // it is on the page while the
 const [line, bar, stop, show] = ["p", "progress", "button.stop", "button.show"].map((name) => panel.querySelector(name));
 const words = panel.dataset;
 const form = document.querySelector("form.upload");
-const uploads = document.body.dataset.uploads ?? "/uploads"; // guests have their own
+const guests = document.body.dataset.uploads; // they have their own, and each of their files is judged by itself
+const uploads = guests ?? "/uploads";
 const patience = 8000;
-const items = []; // of this page: { key, batch, order, who, begin, done, dir, name, size, modified, [file], [saved], [state, id, why] }
+const items = []; // of this page: { key, batch, order, who, begin, done, dir, name, size, modified, [file], [saved], [members], [state, id, why] }
 
 let gone = false; // the page is left
 let leaving = 0; // links that wait until what they would lose is kept
-const ask = (method, url, body, progress) => new Promise((resolve, reject) => {
-  const request = new XMLHttpRequest();
+const ask = (method, url, body, progress, request = new XMLHttpRequest()) => new Promise((resolve, reject) => {
   const broken = () => reject({ again: true, broken: true });
   let watch;
   const heard = () => { // a phone that slept may wait for ever for an answer
@@ -92,7 +94,40 @@ const keyOf = async (item) => {
   return `${(sum >>> 0).toString(36)}-${item.nth}`;
 };
 
+// Of some pictures the box wants a small one that the browser has drawn.
+const offerDrawn = (file, name, to) => to && file && import("./draw.mjs").then(({ offer }) => offer(file, !/\.avif$/i.test(name), to), () => {});
+
+// sendBundle gives each member its state. After a try that may have reached the box, it asks first what is left to send.
+const sendBundle = (item) => {
+  let tried = !item.file;
+  const left = () => !item.state && item.members.some((one) => !one.state);
+  const post = async (body, progress) => {
+    item.request = new XMLHttpRequest();
+    const { files = [] } = await ask("POST", `${item.begin}/?bundle=${item.id}`, body, progress, item.request)
+      .catch((why) => item.state ? {} : Promise.reject(why)); // it was stopped
+    for (const { n, why, draw } of files) {
+      const one = item.members[n];
+      if (one.state) continue;
+      Object.assign(one, { state: why ? "failed" : "sent", why });
+      if (draw) await offerDrawn(item.files?.[n], one.name, draw);
+    }
+    return files.length;
+  };
+  let known = 0;
+  return insist(async (well) => {
+    if (tried && left()) {
+      const before = known;
+      if ((known = await post(joined([]))) > before) well();
+    }
+    tried = true;
+    const body = left() && await rest(item, read, words.unreadable);
+    if (left()) await post(body, (n) => { item.sent = Math.max(0, item.size - body.length + n); tell(); });
+    if (left()) throw { again: true };
+  });
+};
+
 const sendOne = async (item) => {
+  if (item.members) return sendBundle(item);
   if (item.unreadable) throw { why: words.unreadable };
   const key = item.empty ? "" : await keyOf(item); // before its folder is made
   const begin = await folder(item);
@@ -107,7 +142,7 @@ const sendOne = async (item) => {
     for (;;) {
       const bytes = await read(item, at);
       const answer = await ask("PUT", `${uploads}/${id}?at=${at}`, bytes, (n) => { item.sent = Math.min(item.size, at + n); tell(); });
-      if (answer.done && draw && item.file) await import("./draw.mjs").then(({ offer }) => offer(item.file, !/\.avif$/i.test(item.name), draw), () => {});
+      if (answer.done) await offerDrawn(item.file, item.name, draw);
       if (answer.done) return id;
       at = answer.at;
       well();
@@ -132,7 +167,7 @@ const work = async () => {
 };
 let running = null;
 const run = () => {
-  running ??= Promise.all([work(), work()]).then(() => {
+  running ??= Promise.all([work(), work(), work()]).then(() => { // of the six connections that a browser has
     running = null;
     open().length ? run() : finish();
   });
@@ -148,12 +183,12 @@ const tell = (broken) => {
   if (!panel.isConnected) template.after(panel);
   clearTimeout(stuck);
   if (!broken) stuck = setTimeout(() => say(line.textContent = told = words.waits), patience);
-  const files = items.filter((item) => !item.empty);
-  const total = files.reduce((sum, item) => sum + item.size, 0) || 1;
-  const share = files.reduce((sum, item) => sum + (item.state ? item.size : item.sent ?? 0), 0) / total;
+  const sum = (of) => items.reduce((all, item) => all + of(item), 0);
+  const count = (such) => sum((item) => (item.members ?? [item]).filter((one) => !one.empty && such(one)).length);
+  const share = sum((item) => item.state ? item.size : item.sent ?? 0) / (sum((item) => item.size) || 1);
   bar.value = Math.min(1, share);
-  const done = files.filter((item) => item.state === "sent").length;
-  const text = broken ? words.broken : words.text.replace("{done}", done).replace("{all}", files.length).replace("{percent}", Math.floor(100 * Math.min(1, share)));
+  const done = count((one) => one.state === "sent");
+  const text = broken ? words.broken : words.text.replace("{done}", done).replace("{all}", count(() => true)).replace("{percent}", Math.floor(100 * Math.min(1, share)));
   if (text !== told) line.textContent = told = text;
   if (broken || done !== heard) say(text);
   heard = done;
@@ -170,10 +205,12 @@ const report = async () => {
   answer.method = "post";
   answer.action = items.at(-1).done;
   const add = (name, value) => answer.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
-  const sent = items.filter((item) => item.state === "sent" && item.id);
-  sent.slice(0, 1000).forEach((item) => add("id", item.id));
-  if (sent.length > 1000) add("more", sent.length - 1000);
-  const failed = items.filter((item) => item.state === "failed");
+  const sent = items.filter((item) => item.members ? item.request || item.state !== "stopped" : item.state === "sent" && item.id);
+  let first = sent.length; // the box remembers the last ones
+  for (let files = 0; first > 0 && sent.length - first < 1000 && files < 9000; ) files += sent[--first].members?.length ?? 1;
+  sent.slice(first).forEach((item) => add("id", item.id));
+  if (first) add("more", filesOf(sent.slice(0, first)).filter((one) => one.state === "sent" && !one.empty).length);
+  const failed = filesOf(items).filter((one) => one.state === "failed");
   failed.slice(0, 50).forEach((item) => { add("failed", item.name); add("why", item.why); });
   if (failed.length > 50) add("unnamed", failed.length - 50);
   await kept.forget(items);
@@ -188,7 +225,7 @@ const finish = () => {
   if (gone || leaving || reporting || !items.length) return; // the next page says it
   const busy = document.activeElement?.matches("input:not([type=file]), textarea, select") || document.querySelector("details.menu[open], details.mkdir[open]");
   if (form?.dataset.done === items.at(-1).done && !busy) return report();
-  const failed = items.filter((item) => item.state === "failed").map((item) => item.name);
+  const failed = filesOf(items).filter((one) => one.state === "failed").map((one) => one.name);
   const some = failed.slice(0, 3).join(", ") + (failed.length > 3 ? ", …" : "");
   say(line.textContent = failed.length ? words.partly.replace("{names}", some) : words.arrived);
   bar.hidden = stop.hidden = true;
@@ -198,8 +235,8 @@ show.addEventListener("click", report);
 stop.addEventListener("click", async () => {
   stop.disabled = true;
   const left = open();
-  left.forEach((item) => { item.state = "stopped"; });
-  await Promise.allSettled(left.filter((item) => item.id).map((item) => ask("POST", `${uploads}/${item.id}/stop`)));
+  left.forEach((item) => { item.state = "stopped"; item.request?.abort(); });
+  await Promise.allSettled(left.filter((item) => item.id && !item.members).map((item) => ask("POST", `${uploads}/${item.id}/stop`)));
   report();
 });
 
@@ -210,7 +247,7 @@ const begin = async (list) => {
   show.hidden = true;
   bar.hidden = stop.hidden = false;
   const batch = items[0]?.batch ?? Math.random().toString(36).slice(2);
-  const fresh = list.map((item, n) => ({
+  const fresh = (guests ? list : bundled(list)).map((item, n) => ({
     ...item, batch, key: `${batch}-${items.length + n}`, order: Date.now() + n / list.length, who: words.who, begin: form.dataset.begin, done: form.dataset.done,
   }));
   items.push(...fresh);
@@ -229,7 +266,7 @@ const begin = async (list) => {
 const remember = () => {
   try {
     const left = items.filter((item) => !item.noted && !item.empty);
-    const names = left.slice(0, 50).map((item) => item.name);
+    const names = filesOf(left).filter((one) => !one.empty).slice(0, 50).map((one) => one.name);
     const ids = left.filter((item) => item.id).map((item) => [item.key, item.id]);
     if (left.length) localStorage.setItem("redhen-chosen", JSON.stringify({ who: words.who, batch: items[0].batch, done: items[0].done, names, ids }));
     else localStorage.removeItem("redhen-chosen");
@@ -287,7 +324,7 @@ const leave = async (go) => {
   leaving++;
   await Promise.race([saving, new Promise((resolve) => setTimeout(resolve, 3000))]);
   const left = unsafe();
-  if (left.length && !confirm(words.leave.replace("{name}", left[0].name))) {
+  if (left.length && !confirm(words.leave.replace("{name}", filesOf(left)[0].name))) {
     if (!--leaving && !open().length) finish();
     return;
   }
