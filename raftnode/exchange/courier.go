@@ -21,9 +21,9 @@ const (
 	// Small is the most bytes of a chunk that is worth a Courier.
 	Small = 256 << 10
 
-	roundChunks = 128              // of one round, at most
-	roundBytes  = 1 << 20          // a round that has so many takes no more
-	askAgain    = 10 * time.Minute // a box that does not offer roundService may have been updated by then
+	roundChunks = 128         // of one round, at most
+	roundBytes  = 1 << 20     // a round that has so many takes no more
+	askAgain    = time.Minute // a box that does not offer roundService may have been updated by then
 )
 
 // Parcel is a small chunk for another box.
