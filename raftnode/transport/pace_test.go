@@ -1,115 +1,220 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 )
 
-func TestABoxWithoutMeasurementsIsNotPaced(t *testing.T) {
-	var p pacer
-	now := time.Unix(0, 0)
-	for range 1000 {
-		if wait := p.book(now, 1<<20); wait != 0 {
-			t.Fatalf("held back for %v", wait)
+const (
+	testTrip = 100 * time.Millisecond
+	testRate = 256 << 10
+)
+
+// village is three boxes, each with an uplink of testRate that queues without end.
+type village struct {
+	*Mesh
+	t       *testing.T
+	peers   map[ident.BoxID]*Peers
+	echoes  chan struct{} // of the frames that anna sends
+	streams []Stream
+	writers sync.WaitGroup
+}
+
+// oldHost is that of a release without markers.
+type oldHost struct{ *meshHost }
+
+func (h oldHost) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+	if protocol == protocolOf(markerService) {
+		protocol, fn = pingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+			s.SetDeadline(time.Now().Add(30 * time.Second))
+			io.Copy(s, s)
 		}
 	}
-	p.measured(now, time.Millisecond)
-	if wait := p.book(now, 1<<20); wait != 0 {
-		t.Errorf("a box nearby is held back for %v", wait)
-	}
+	h.meshHost.Handle(protocol, who, fn)
 }
 
-// measure sends as much as the pacer allows for a second, then tells it a round trip.
-func measure(p *pacer, now *time.Time, rtt time.Duration) {
-	end := now.Add(time.Second)
-	for n := 0; n < 10_000; n++ {
-		at := now.Add(p.book(*now, paceBytes))
-		if at.After(end) {
-			break
+func inVillage(t *testing.T, old bool, fn func(v *village)) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &village{Mesh: NewMesh(1), t: t, peers: map[ident.BoxID]*Peers{}, echoes: make(chan struct{}, 1)}
+		v.SetLinks(Link{Latency: testTrip / 2})
+		for _, box := range []ident.BoxID{annas, berts, carls} {
+			h := newMeshHost(v.Mesh, box)
+			p, stop := runPeers(t, map[bool]Host{false: h, true: oldHost{h}}[old])
+			defer stop()
+			v.SetUpload(box, testRate)
+			v.peers[box] = p
+			p.Receive(func(from ident.BoxID, frame []byte) { p.Send(from, frame) })
+			p.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
 		}
-		*now = at
-	}
-	*now = end
-	p.measured(*now, rtt)
-}
-
-func TestTheRateFallsWhenFramesGetSlow(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	p.measured(now, 40*time.Millisecond)
-	if p.rate != startRate {
-		t.Fatalf("starts at %v", p.rate)
-	}
-	for range 3 {
-		measure(&p, &now, 60*time.Millisecond)
-	}
-	if p.rate != 8*startRate {
-		t.Errorf("after 3 s without a slow frame: %v, want 8 times the start", p.rate)
-	}
-	for range 3 {
-		measure(&p, &now, 500*time.Millisecond)
-	}
-	low := p.rate
-	if low > 3*startRate {
-		t.Errorf("after 3 s of slow frames: %v", low)
-	}
-	for range 10 {
-		measure(&p, &now, 45*time.Millisecond)
-	}
-	if p.rate <= low*1.3 || p.rate > low*2 {
-		t.Errorf("in 10 s it rose from %v to %v", low, p.rate)
-	}
-	for range 100 {
-		measure(&p, &now, 5*time.Second)
-	}
-	if p.rate != minRate {
-		t.Errorf("the rate fell to %v, want %v", p.rate, minRate)
-	}
-}
-
-// What goes at once takes a slow line 20 ms, not 130: the frame behind it would be
-// taken for slow, and the rate fall without need.
-func TestBurstsFitTheRate(t *testing.T) {
-	for rate, want := range map[float64]int{0: paceBytes, maxRate: paceBytes, 200_000: 4000, minRate: paceLeast} {
-		if got := (&pacer{rate: rate}).burst(); got != want {
-			t.Errorf("at %v bytes/s: %d, want %d", rate, got, want)
+		v.peers[annas].Receive(func(ident.BoxID, []byte) { v.echoes <- struct{}{} })
+		synctest.Wait()
+		defer v.writers.Wait()
+		defer v.Close()
+		fn(v)
+		for _, s := range v.streams {
+			s.Reset()
 		}
+	})
+}
+
+// flood counts what is sent without end.
+type flood struct {
+	Stream
+	bytes atomic.Int64
+}
+
+func (v *village) flood(from, to ident.BoxID, r Rank) *flood {
+	f := &flood{Stream: dial(v.t, v.peers[from], to, "drop")}
+	SetRank(f.Stream, r)
+	v.streams = append(v.streams, f)
+	v.writers.Go(func() {
+		for b := make([]byte, bulkWrite); ; f.bytes.Add(bulkWrite) {
+			if _, err := f.Write(b); err != nil {
+				return
+			}
+		}
+	})
+	return f
+}
+
+// watch returns for some seconds the part of a line that each flood had, and the
+// round trip of a frame from anna to bert that nine of ten kept.
+func (v *village) watch(seconds int, floods ...*flood) (parts []float64, trip time.Duration) {
+	began := time.Now()
+	for _, f := range floods {
+		f.bytes.Store(0)
+	}
+	var trips []time.Duration
+	for range seconds {
+		sent := time.Now()
+		v.peers[annas].Send(berts, []byte("beat"))
+		<-v.echoes
+		trips = append(trips, time.Since(sent))
+		time.Sleep(time.Second - time.Since(sent))
+	}
+	for _, f := range floods {
+		parts = append(parts, float64(f.bytes.Load())/time.Since(began).Seconds()/testRate)
+	}
+	slices.Sort(trips)
+	trip = trips[len(trips)*9/10]
+	v.t.Logf("parts of a line %.2f, frames after %v", parts, trip)
+	return parts, trip
+}
+
+// Also after minutes, in which a queue must not come to be taken for the way; and to a box of an older release.
+func TestBulkFillsTheLineAndFramesKeepTheirTime(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		inVillage(t, old, func(v *village) {
+			f := v.flood(annas, berts, Usual)
+			for _, seconds := range map[bool][]int{false: {15, 120, 10}, true: {40}}[old] {
+				if parts, trip := v.watch(seconds, f); parts[0] < 0.95 || trip > testTrip+3*queueFor {
+					t.Errorf("old: %v; in %d s", old, seconds)
+				}
+			}
+		})
 	}
 }
 
-// Slow frames while we send nothing are somebody else's doing, and a rate that is not used proves nothing.
-func TestARateThatIsNotUsedStays(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	for _, rtt := range []time.Duration{40, 4000, 40, 40, 4000, 40} {
-		now = now.Add(time.Second)
-		p.measured(now, rtt*time.Millisecond)
-	}
-	if p.rate != startRate {
-		t.Errorf("got %v", p.rate)
+// The second house passes on what it gets, and its household uploads, too.
+func TestAQueueOnTheWayBackHoldsNothingUp(t *testing.T) {
+	inVillage(t, false, func(v *village) {
+		f := v.flood(annas, berts, Usual)
+		v.watch(3)
+		v.SetLink(berts, annas, Link{Latency: testTrip/2 + 200*time.Millisecond})
+		v.watch(3)
+		if parts, _ := v.watch(10, f); parts[0] < 0.95 {
+			t.Error("the line is not full")
+		}
+	})
+}
+
+func TestBulkGivesWayToTheHousehold(t *testing.T) {
+	inVillage(t, false, func(v *village) {
+		f := v.flood(annas, berts, Usual)
+		v.watch(3)
+		call := dial(t, v.peers[annas].cfg.Host.(*meshHost).net, carls, protocolOf("drop"))
+		v.streams = append(v.streams, call)
+		v.writers.Go(func() { // it takes half of the line, whatever happens
+			for b := make([]byte, testRate/2/50); ; time.Sleep(time.Second / 50) {
+				if _, err := call.Write(b); err != nil {
+					return
+				}
+			}
+		})
+		v.watch(2)
+		if parts, trip := v.watch(10, f); parts[0] < 0.45 || trip > testTrip+4*queueFor {
+			t.Error("beside a video call")
+		}
+		call.Reset()
+		v.watch(1)
+		if parts, _ := v.watch(10, f); parts[0] < 0.95 {
+			t.Error("after it")
+		}
+	})
+}
+
+func TestBulkToTwoBoxesSharesOneQueue(t *testing.T) {
+	inVillage(t, false, func(v *village) {
+		first := v.flood(annas, berts, Usual)
+		v.watch(3)
+		second := v.flood(annas, carls, Usual)
+		v.watch(5)
+		if parts, trip := v.watch(10, first, second); min(parts[0], parts[1]) < 0.3 || parts[0]+parts[1] < 0.95 || trip > testTrip+4*queueFor {
+			t.Error("not evenly, or with a long queue")
+		}
+	})
+}
+
+func TestAHigherRankGoesFirst(t *testing.T) {
+	for _, tt := range []struct {
+		low, high Rank
+		to        ident.BoxID
+		limit     int64
+		want      float64
+	}{
+		{Behind, Usual, berts, 0, 0.9}, {Behind, Usual, carls, 0, 0.9}, {Behind, Awaited, berts, 0, 0.9},
+		{Usual, Awaited, carls, 0, 0.75}, {Behind, Usual, carls, testRate / 2, 0.45},
+	} {
+		inVillage(t, false, func(v *village) {
+			v.peers[annas].SetLimit(func(time.Time) int64 { return tt.limit })
+			low := v.flood(annas, berts, tt.low)
+			v.watch(2)
+			high := v.flood(annas, tt.to, tt.high)
+			v.watch(1)
+			if parts, _ := v.watch(10, low, high); parts[0] == 0 || parts[1] < tt.want {
+				t.Errorf("%+v", tt)
+			}
+			high.Reset()
+			v.watch(2)
+			if parts, _ := v.watch(5, low); parts[0] < tt.want {
+				t.Errorf("%+v: afterwards", tt)
+			}
+		})
 	}
 }
 
-// After the way to a box has changed for a longer one, the longer one is what is usual.
-func TestTheBestRoundTripIsForgotten(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	p.measured(now, 20*time.Millisecond)
-	for range 11 * 60 {
-		measure(&p, &now, 200*time.Millisecond)
-	}
-	if p.rate <= minRate {
-		t.Error("a longer way is still taken for a full one")
-	}
+// A stream that nobody reads has its turn for ever, and takes nothing of the line.
+func TestAHigherRankThatIsStuckLeavesTheLineToOthers(t *testing.T) {
+	inVillage(t, false, func(v *village) {
+		v.peers[carls].Handle("drop", func(ctx context.Context, _ ident.BoxID, _ Stream) { <-ctx.Done() })
+		v.flood(annas, carls, Awaited)
+		v.watch(6)
+		if parts, _ := v.watch(10, v.flood(annas, berts, Behind)); parts[0] < 0.5 {
+			t.Error("the line is idle")
+		}
+	})
 }
 
 func TestTheStartOfAStreamIsFree(t *testing.T) {
@@ -118,12 +223,15 @@ func TestTheStartOfAStreamIsFree(t *testing.T) {
 		defer m.Close()
 		a, b := m.Join(annas), m.Join(berts)
 		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
-		p := &pacer{rate: 100 << 10}
-		p.book(time.Now(), 1<<20) // others are sending
-		s := newPaced(dial(t, a, berts, "drop"), p, &share{}, false)
+		p := newPacer()
+		p.see()
+		p.wrote(1 << 20) // others are sending
+		s := newPaced(dial(t, a, berts, "drop"), p, &uplink{}, false)
 		begin := time.Now()
-		if _, err := s.Write(make([]byte, freeBytes)); err != nil || time.Since(begin) != 0 {
-			t.Errorf("the first 64 KiB took %v, %v", time.Since(begin), err)
+		for range 4 {
+			if _, err := s.Write(make([]byte, freeBytes/4)); err != nil || time.Since(begin) != 0 {
+				t.Errorf("the first 64 KiB took %v, %v", time.Since(begin), err)
+			}
 		}
 		s.SetWriteDeadline(time.Now().Add(time.Second))
 		n, err := s.Write(make([]byte, 100))
@@ -138,145 +246,24 @@ func TestTheStartOfAStreamIsFree(t *testing.T) {
 	})
 }
 
-// busyLink measures the round trips of frames while bulk goes the same way, for a
-// minute, over an uplink of 1 MiB/s; bulk begins earlier by head. It returns how many bytes of bulk arrived per second.
-func busyLink(t *testing.T, pacing bool, head time.Duration) (rtts []time.Duration, rate int64) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMesh(1)
-		m.SetLinks(Link{Latency: 20 * time.Millisecond})
-		a, stopA := testPeers(t, m, annas)
-		b, stopB := testPeers(t, m, berts)
-		m.SetUpload(annas, 1<<20)
-		b.Receive(func(from ident.BoxID, frame []byte) { b.Send(from, frame) })
-		var bulk int64
-		answers := make(chan struct{}, 1)
-		a.Receive(func(ident.BoxID, []byte) { answers <- struct{}{} })
-		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) {
-			bulk, _ = io.Copy(io.Discard, s)
-		})
-		var wg sync.WaitGroup
-		start := time.Now()
-		s := dial(t, a, berts, "drop")
-		wg.Go(func() { io.Copy(s, zeros{}) })
-		time.Sleep(head)
-		for range 60 {
-			begin := time.Now()
-			a.Send(berts, []byte("beat"))
-			<-answers
-			rtts = append(rtts, time.Since(begin))
-			if pacing {
-				a.SetRTT(berts, time.Since(begin))
-			}
-			time.Sleep(time.Second)
-		}
-		s.Reset()
-		wg.Wait()
-		synctest.Wait()
-		rate = int64(float64(bulk) / time.Since(start).Seconds())
-		m.Close()
-		stopA()
-		stopB()
-	})
-	return rtts, rate
-}
-
 // zeros is an endless source.
 type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { return len(b), nil }
 
-func TestPacingLetsFramesKeepTheirTime(t *testing.T) {
-	p90 := func(rtts []time.Duration) time.Duration {
-		late := slices.Sorted(slices.Values(rtts[10:])) // after it has found its rate
-		return late[len(late)*9/10]
-	}
-	plain, all := busyLink(t, false, 0)
-	if p90(plain) < 500*time.Millisecond {
-		t.Errorf("unpaced p90 %v: the test's link does not queue", p90(plain))
-	}
-	for _, head := range []time.Duration{0, 10 * time.Second} {
-		paced, some := busyLink(t, true, head)
-		t.Logf("p90 of frames: %v unpaced, %v paced; bulk %d and %d KiB/s", p90(plain), p90(paced), all>>10, some>>10)
-		if p90(paced) > 200*time.Millisecond {
-			t.Errorf("paced p90 %v, want at most 200 ms", p90(paced))
+// Whatever a box answers, the window stays within its bounds, and answers that nobody asked for end the stream.
+func FuzzAnswersToMarkers(f *testing.F) {
+	f.Add(make([]byte, 5*markerBytes))
+	f.Add(slices.Concat(slices.Repeat([]byte{0x80}, markerBytes), slices.Repeat([]byte{0x7f}, markerBytes), slices.Repeat([]byte{0xff}, markerBytes+3)))
+	f.Fuzz(func(t *testing.T, answers []byte) {
+		p := newPacer()
+		for range 4 {
+			p.wrote(mostWindow)
+			p.mark(time.Now())
 		}
-		if some < all*2/3 {
-			t.Errorf("pacing left %d of %d bytes per second", some, all)
+		readAnswers(bytes.NewReader(answers), p)
+		if !(p.window >= leastWindow && p.window <= mostWindow) || p.passed > p.written {
+			t.Errorf("a window of %v, %d of %d bytes passed", p.window, p.passed, p.written)
 		}
-	}
-}
-
-// Bulk that began before the first measurement must not make a full queue look usual.
-func TestAQueueIsNotTakenForTheWay(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	p.book(now, 1<<20)
-	p.measured(now, 1500*time.Millisecond)
-	if p.rate != startRate/2 {
-		t.Errorf("rate %v while the queue is to drain", p.rate)
-	}
-	for _, rtt := range []time.Duration{800, 40} {
-		measure(&p, &now, rtt*time.Millisecond)
-	}
-	if p.rate != startRate {
-		t.Errorf("rate %v after it has drained", p.rate)
-	}
-	for range 2 {
-		measure(&p, &now, 1500*time.Millisecond)
-	}
-	if p.rate >= startRate {
-		t.Errorf("rate %v when it is full again", p.rate)
-	}
-}
-
-// A frame that is slow alone is the doing of a busy machine: a queue would be there a second later, too.
-func TestOneSlowFrameIsNoQueue(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	p.measured(now, 40*time.Millisecond)
-	for i := range 20 {
-		measure(&p, &now, []time.Duration{40 * time.Millisecond, 400 * time.Millisecond}[i%2])
-	}
-	if p.slowed {
-		t.Errorf("every other frame was slow, and the rate is %v", p.rate)
-	}
-	before := p.rate
-	for range 2 {
-		measure(&p, &now, 400*time.Millisecond)
-	}
-	if !p.slowed || p.rate > before/2 && before > 0 {
-		t.Errorf("two frames were slow, and the rate is %v; before %v", p.rate, before)
-	}
-}
-
-// In one network bulk is not paced because the first frame, with a connection to be made, was slow;
-// and after a busy minute it soon goes as fast as ever.
-func TestABoxNearbySoonHasItsRateAgain(t *testing.T) {
-	var p pacer
-	now := time.Unix(1, 0)
-	p.measured(now, 30*time.Millisecond)
-	measure(&p, &now, time.Millisecond)
-	if p.rate != 0 {
-		t.Fatalf("paced to %v", p.rate)
-	}
-	for range 2 { // as fast as it goes here
-		p.book(now, 16<<20)
-		now = now.Add(time.Second)
-		p.measured(now, 200*time.Millisecond)
-	}
-	if p.rate < 7<<20 || p.rate > 9<<20 {
-		t.Errorf("after two slow frames: %v, want half of 16 MiB", p.rate)
-	}
-	for range 60 {
-		measure(&p, &now, 200*time.Millisecond)
-	}
-	if p.rate != minRateNear {
-		t.Errorf("after a minute of slow frames: %v, want %v", p.rate, float64(minRateNear))
-	}
-	for range 20 {
-		measure(&p, &now, time.Millisecond)
-	}
-	if p.rate != 0 {
-		t.Errorf("20 s later it is paced to %v", p.rate)
-	}
+	})
 }

@@ -55,17 +55,17 @@ type Config struct {
 
 // Peers is the Network of a box over libp2p. Frames to a box travel on one stream that is opened anew
 // whenever it breaks; of those that wait too long or are too many, the oldest are lost. All
-// other streams are bulk: beyond their first 64 KiB they are paced so that frames keep their time (SetRTT).
+// other streams are bulk: they are paced so that they fill the line and frames keep their time.
 type Peers struct {
-	cfg   Config
-	share share
+	cfg    Config
+	uplink uplink
 
 	mu      sync.Mutex // guards all below
 	lines   map[ident.BoxID]*line
 	pacers  map[ident.BoxID]*pacer
 	coming  map[ident.BoxID]*inlet
 	receive func(ident.BoxID, []byte)
-	start   func(*line) // nil unless Run runs
+	start   func(task func(context.Context)) // nil unless Run runs
 }
 
 var _ Network = (*Peers)(nil)
@@ -85,18 +85,22 @@ func New(cfg Config) (*Peers, error) {
 		coming: make(map[ident.BoxID]*inlet),
 	}
 	cfg.Host.Handle(protocolOf(frameService), p2p.Members, p.takeFrames)
+	cfg.Host.Handle(protocolOf(markerService), p2p.Members, answerMarkers)
 	return p, nil
 }
 
 func protocolOf(service string) string { return "/" + service }
 
-// Run carries frames until ctx ends, and returns nil then.
+// Run carries frames and paces bulk until ctx ends, and returns nil then.
 func (p *Peers) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	p.mu.Lock()
-	p.start = func(l *line) { wg.Go(func() { p.carry(ctx, l) }) } // ends with ctx
+	p.start = func(task func(context.Context)) { wg.Go(func() { task(ctx) }) } // ends with ctx
 	for _, l := range p.lines {
-		p.start(l)
+		p.start(func(ctx context.Context) { p.carry(ctx, l) })
+	}
+	for to, c := range p.pacers {
+		p.startPacer(to, c)
 	}
 	p.mu.Unlock()
 	<-ctx.Done()
@@ -126,7 +130,7 @@ func (p *Peers) line(to ident.BoxID) *line {
 		l = &line{to: to, ready: make(chan struct{}, 1)}
 		p.lines[to] = l
 		if p.start != nil {
-			p.start(l)
+			p.start(func(ctx context.Context) { p.carry(ctx, l) })
 		}
 	}
 	return l
@@ -145,7 +149,7 @@ func (p *Peers) Dial(ctx context.Context, to ident.BoxID, service string) (Strea
 	if err != nil {
 		return nil, dialError(err)
 	}
-	return newPaced(s, p.pacer(to), &p.share, IsOwn(ctx)), nil
+	return newPaced(s, p.pacer(to), &p.uplink, IsOwn(ctx)), nil
 }
 
 // dialError says in this package's words why a stream could not be opened.
@@ -163,25 +167,30 @@ func dialError(err error) error {
 // Handle implements Network, for members of the circle only.
 func (p *Peers) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
 	p.cfg.Host.Handle(protocolOf(service), p2p.Members, func(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-		paced := newPaced(s, p.pacer(from), &p.share, false)
+		paced := newPaced(s, p.pacer(from), &p.uplink, false)
 		defer paced.Close()
 		fn(ctx, from, paced)
 	})
 }
-
-// SetRTT tells how long a frame to the box and its answer took. Bulk to that box is
-// slowed down when that becomes longer than it was, and speeded up again while it does not. A box of which nothing is told is not paced.
-func (p *Peers) SetRTT(box ident.BoxID, rtt time.Duration) { p.pacer(box).measured(time.Now(), rtt) }
 
 func (p *Peers) pacer(box ident.BoxID) *pacer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.pacers[box]
 	if c == nil {
-		c = &pacer{}
+		c = newPacer()
 		p.pacers[box] = c
+		if p.start != nil {
+			p.startPacer(box, c)
+		}
 	}
 	return c
+}
+
+// startPacer has a pacer hold bulk back while Run runs. p.mu is held.
+func (p *Peers) startPacer(to ident.BoxID, c *pacer) {
+	c.begin(resting)
+	p.start(func(ctx context.Context) { p.keepMarking(ctx, to, c) })
 }
 
 // carry keeps a frame stream to one box while there are frames for it.

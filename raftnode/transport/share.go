@@ -10,9 +10,11 @@ import (
 // nobody else can lift it. Bulk of the keeper's own goes first: while there is some, the
 // rest gets an eighth.
 const (
-	askLimitEvery = time.Second // how long a limit is taken to hold
-	restShare     = 8           // the part that others' bulk has beside the keeper's own
-	ownFor        = time.Second // how long the keeper's own bulk counts as under way
+	askLimitEvery = time.Second            // how long a limit is taken to hold
+	restShare     = 8                      // the part that others' bulk has beside the keeper's own
+	ownFor        = time.Second            // how long the keeper's own bulk counts as under way
+	burstFor      = 160 * time.Millisecond // of the limit goes at once,
+	leastBurst    = 1200                   // or a packet
 )
 
 // queue is one of the two kinds of bulk.
@@ -68,6 +70,13 @@ func (s *share) book(now time.Time, n int, own bool) time.Duration {
 	return wait
 }
 
+// limited reports whether a limit held when bulk went last.
+func (s *share) limited() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.limit != nil && s.rate > 0
+}
+
 // burst bounds what may be sent at once, so that a small limit holds within a second, too.
 func (s *share) burst(n int) int {
 	s.mu.Lock()
@@ -75,7 +84,7 @@ func (s *share) burst(n int) int {
 	if s.rate <= 0 {
 		return n
 	}
-	return min(n, max(int(float64(s.rate)*paceFor.Seconds()*restShare), paceLeast))
+	return min(n, max(int(float64(s.rate)*burstFor.Seconds()), leastBurst))
 }
 
 type ownKey struct{}
@@ -91,4 +100,4 @@ func IsOwn(ctx context.Context) bool {
 
 // SetLimit bounds the bulk that leaves this box: limit returns bytes per second for a
 // moment, zero for no limit. It is asked about once a second. Frames are not bulk.
-func (p *Peers) SetLimit(limit func(now time.Time) int64) { p.share.set(limit) }
+func (p *Peers) SetLimit(limit func(now time.Time) int64) { p.uplink.share.set(limit) }
