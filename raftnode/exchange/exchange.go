@@ -106,9 +106,10 @@ func (c *Config) validate() error {
 // Exchange serves the chunks and offered files of this box to others, and asks
 // others for theirs. Its methods may be called from any goroutine.
 type Exchange struct {
-	cfg   Config
-	slots chan struct{} // one for each chunk in memory that is to be stored for others
-	lanes lanes
+	cfg    Config
+	slots  chan struct{} // one for each chunk in memory that is to be stored for others
+	lanes  lanes
+	claims *claims
 
 	mu     sync.Mutex // guards all below
 	guests map[lane]int
@@ -123,6 +124,7 @@ func New(cfg Config) (*Exchange, error) {
 	x := &Exchange{
 		cfg:    cfg,
 		slots:  make(chan struct{}, storeSlots),
+		claims: newClaims(),
 		guests: make(map[lane]int),
 		files:  make(map[string]string),
 	}
@@ -131,6 +133,7 @@ func New(cfg Config) (*Exchange, error) {
 	x.serve(putService, x.servePut)
 	x.serve(roundService, x.serveRound)
 	x.serve(getService, x.serveGet)
+	x.serve(fetchService, x.serveFetch)
 	x.serve(fileService, x.serveFile)
 	return x, nil
 }

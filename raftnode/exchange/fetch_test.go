@@ -232,13 +232,14 @@ func TestFetchDoesNotCallMissingWhatADarkHolderMayHave(t *testing.T) {
 // That the others are called off at the end is no reason for the end.
 func TestWhatComesAfterTheEndDoesNotCount(t *testing.T) {
 	_, hs := someChunks(1, 10)
-	work := newTask(2, func(chunk.Hash) {})
+	work := newTask([]ident.BoxID{berts, carls}, newClaims(), func(chunk.Hash) {})
 	work.add(hs[0])
 	for i := range 2 {
 		if h, ok := work.next(i); !ok || h != hs[0] {
 			t.Fatalf("holder %d is asked for nothing", i)
 		}
 		work.lacks(i, hs[0])
+		work.claims.release(work.from[i], hs[0])
 	}
 	<-work.over
 	work.leave(0, context.Canceled)
@@ -360,4 +361,72 @@ func TestGetRefusesAnswersOfWrongSize(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Two fetches of the same chunks, as before and after their name has come, share the work.
+func TestNoChunkComesTwice(t *testing.T) {
+	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
+		bs, hs := someChunks(30, 100_000)
+		b.fill(bs, berts, carls)
+		b.SetUpload(berts, 1<<20)
+		b.SetUpload(carls, 1<<20)
+		var wg sync.WaitGroup
+		for _, from := range [][]ident.BoxID{{berts}, {berts, carls}} {
+			wg.Go(func() {
+				var c tally
+				if err := b.x[annas].Fetch(t.Context(), from, hs, c.done); err != nil {
+					t.Error(err)
+				}
+				c.each(t, hs)
+			})
+		}
+		wg.Wait()
+		one, _ := b.stores[berts].counts()
+		two, _ := b.stores[carls].counts()
+		if one+two != len(hs) || two < 10 {
+			t.Errorf("the holders sent %d and %d chunks of %d", one, two, len(hs))
+		}
+	})
+}
+
+func TestHoldersShareByWhatTheyDeliver(t *testing.T) {
+	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
+		bs, hs := someChunks(100, 50_000)
+		b.fill(bs, berts, carls)
+		b.SetLinks(transport.Link{Latency: 100 * time.Millisecond})
+		b.SetUpload(berts, 200_000)
+		b.SetUpload(carls, 800_000)
+		begin := time.Now()
+		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, nil); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(begin); took > 6*time.Second {
+			t.Errorf("what both lines carry in 5 s took %v", took)
+		}
+	})
+}
+
+// without is the network of a box that does not offer a service.
+type without struct {
+	transport.Network
+	service string
+}
+
+func (n without) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {
+	if service != n.service {
+		n.Network.Handle(service, fn)
+	}
+}
+
+func TestFetchFromAnOlderRelease(t *testing.T) {
+	run(t, []ident.BoxID{annas}, func(t *testing.T, b *bench) {
+		bs, hs := someChunks(10, 1000)
+		if _, err := New(Config{Net: without{b.Join(berts), fetchService}, Chunks: newMemory(bs...)}); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, hs, nil); err != nil {
+			t.Fatal(err)
+		}
+		b.stores[annas].hasAll(t, hs)
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
+	"redhen/raftnode/transport"
 )
 
 // hedge is how long Get waits for one holder before it asks a further one too.
@@ -124,9 +125,21 @@ func (x *Exchange) response(f *flow, box ident.BoxID, h chunk.Hash) ([]byte, err
 	return b, nil
 }
 
-// serveGet answers requests one after the other: one chunk is in memory at a time.
+// serveGet answers somebody who waits to read.
 func (x *Exchange) serveGet(_ context.Context, _ ident.BoxID, f *flow) error {
-	for {
+	return x.serveChunks(f, transport.Awaited)
+}
+
+// serveFetch answers a box that catches up.
+func (x *Exchange) serveFetch(_ context.Context, _ ident.BoxID, f *flow) error {
+	return x.serveChunks(f, transport.Behind)
+}
+
+// serveChunks answers requests one after the other: one chunk is in memory at a time. Who asks
+// for a second one is catching up, by the only service that its release knows.
+func (x *Exchange) serveChunks(f *flow, first transport.Rank) error {
+	for rank := first; ; rank = transport.Behind {
+		transport.SetRank(f.s, rank)
 		var q question
 		if err := f.read(&q); err != nil {
 			return clean(err)

@@ -143,7 +143,7 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, g
 	if err != nil {
 		return owed, err
 	}
-	p := &putting{flow: f, space: x.spaceFor(ctx, to), room: make(chan struct{}, window), sent: make(map[chunk.Hash]bool)}
+	p := &putting{flow: f, space: x.spaceFor(ctx, to), room: make(chan struct{}, window), sent: make(map[chunk.Hash]bool), stored: storedOf(ctx)}
 	ended := make(chan error, 1)
 	stop := make(chan struct{})
 	go func() { // ends with the last answer or with the stream
@@ -166,8 +166,9 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, g
 // putting is one stream of chunk-put, seen from the sender.
 type putting struct {
 	*flow
-	space ident.ShardID
-	room  chan struct{} // one for each chunk sent and not answered
+	space  ident.ShardID
+	room   chan struct{}    // one for each chunk sent and not answered
+	stored func(chunk.Hash) // see OnStored; may be nil
 
 	mu   sync.Mutex          // guards sent
 	sent map[chunk.Hash]bool // true when confirmed
@@ -211,6 +212,9 @@ func (p *putting) listen(n int) error {
 		}
 		if err := p.confirm(a.Hash); err != nil {
 			return err
+		}
+		if p.stored != nil {
+			p.stored(a.Hash)
 		}
 		<-p.room
 		n--
