@@ -38,6 +38,7 @@ type base struct {
 	replicas replicas
 	circle   *circle
 	contents *contents
+	carrier  *carrier
 	rations  *rations
 	health   *health
 	mail     *mail // the loop's
@@ -84,6 +85,7 @@ func newBase(cfg Config) (b *base, err error) {
 	b.tallies.OnChange(b.stir.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circle, b.contents = &circle{base: b, news: make(chan struct{})}, &contents{b}
+	b.carrier = &carrier{base: b, takers: map[ident.BoxID]*taker{}}
 	b.rations = &rations{b, ration.New(cfg.Chunks)}
 	b.health = &health{
 		log: b.log, troubles: map[ident.ShardID]error{}, mends: map[ident.ShardID]mends{}, branches: map[ident.ShardID]entry.Position{},

@@ -199,7 +199,11 @@ func (m *missing) fetchAll(ctx context.Context) bool {
 	m.queue, m.fetching = nil, queue
 	m.mu.Unlock()
 	var left []wanted
-	for i, o := range queue {
+	for i, together := 0, 0; i < len(queue); i++ {
+		if i == together {
+			together += m.fetchTogether(ctx, queue[i:])
+		}
+		o := queue[i]
 		if err := m.fetch(ctx, o); err != nil {
 			if errors.Is(err, chunk.ErrFull) && !o.old {
 				m.rep.on.wantsRoom()
@@ -224,6 +228,20 @@ func (m *missing) fetchAll(ctx context.Context) bool {
 	m.rep.changed()
 	m.rep.mail.put(func() { m.rep.loop.tellComplete(m.rep) })
 	return len(left) == 0
+}
+
+// fetchTogether brings the first few contents in one go, so that the lines of all holders stay
+// full between them, and returns how many it has dealt with: one at least. It is an attempt.
+func (m *missing) fetchTogether(ctx context.Context, queue []wanted) (n int) {
+	var hs []chunk.Hash
+	var holders []ident.BoxID
+	for ; n < len(queue) && len(hs) < fetchBatch && !queue[n].old; n++ {
+		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
+	}
+	if r := m.rep; n > 1 {
+		_ = r.contents.bring(ctx, r.Shard, r.circle.sources(r.Shard, holders), hs) // fetch says what is wrong
+	}
+	return max(n, 1)
 }
 
 // fetch brings all chunks of a content here.

@@ -35,6 +35,7 @@ type Node struct {
 	planner   *planner
 	copies    *copies
 	counter   *counter
+	prefetch  *prefetcher
 	spaces    *spaces
 	branches  *branches
 	roots     *roots
@@ -77,6 +78,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.diary = &diary{b, n.settler, untold{news: make(chan struct{}, 1)}}
 	n.planner = &planner{base: b, settler: n.settler}
 	n.counter = &counter{b, n.copies}
+	n.prefetch = &prefetcher{base: b, wake: make(chan struct{}, prefetchWith)}
 	n.spaces = newSpaces(b, n.loop, n.settler, n.diary)
 	n.branches = &branches{base: b, settler: n.settler, planner: n.planner, copies: n.copies, spaces: n.spaces}
 	n.roots = &roots{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, bygone: map[ident.ShardID]ident.ReplicaID{}}
@@ -140,6 +142,7 @@ func (n *Node) serve() {
 	peer.Serve(n.line, serviceState, n.copies.serve)
 	peer.Serve(n.line, serviceStatus, n.reporter.serve)
 	peer.Serve(n.line, serviceVouch, n.healer.serveVouch)
+	peer.Serve(n.line, serviceHint, n.prefetch.serve)
 	peer.ServeList(n.line, serviceRelied, n.roots.serveRelied)
 	peer.ServeList(n.line, serviceKeeps, n.roots.serveKeeps)
 	peer.ServeList(n.line, serviceFree, n.room.serveFree)
@@ -176,6 +179,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.room.keepClearing)
 	n.spawn(n.room.keepCounting)
 	n.spawn(n.diary.run)
+	n.prefetch.start()
 	n.upkeep.start()
 	return n.loop.run(ctx)
 }

@@ -302,14 +302,18 @@ func TestClearingLeavesWhatIsOnItsWay(t *testing.T) {
 		_, err := w.a.PutOp(w.ctx, w.files, "waits", waits)
 		w.must(err)
 		time.Sleep(time.Second)
-		w.c.Mesh.Partition([]ident.BoxID{w.c.Box("c").Key.BoxID()})
+		c, second := w.c.Box("c").Key.BoxID(), "b c" // its upload goes to one other house
+		if w.a.Chunks.LeasedTo(chunk.Sum(silent))&chunk.Holder(string(c)) != 0 {
+			second = "a c"
+		}
+		w.c.Mesh.Partition([]ident.BoxID{c})
 		time.Sleep(20 * time.Second)
 		w.fill()
 		w.purgeAll()
 		w.at(nobodys, "c")
 		w.at(runs, "a b c")
 		w.at(waits, "a b c")
-		w.at(silent, "a b c")
+		w.at(silent, second)
 		w.c.Box("c").Crash()
 		w.must(w.c.Box("c").Start())
 		w.c.Mesh.Heal()

@@ -28,7 +28,7 @@ func TestALargeFileLeavesTheHouseOnce(t *testing.T) {
 			return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).StreamBytes +
 				c.Mesh.Traffic(oak.Key.BoxID(), hill.Key.BoxID()).StreamBytes
 		}
-		for name, size := range map[string]int64{"large": 8 << 20, "small": 2 << 20} {
+		for name, size := range map[string]int64{"large": 8 << 20, "small": 200 << 10} {
 			before := sent()
 			data := make([]byte, size)
 			rand.NewChaCha8([32]byte{byte(size >> 20)}).Read(data)

@@ -44,11 +44,10 @@ const (
 	newestFor   = 2 * time.Minute       // what was written in so long before the last start ended is read again
 	newestPause = 20 * time.Millisecond // between two of them: people use the disk, too
 	retrySlow   = 5 * time.Second
-	fetchBatch  = 64               // chunks asked for in one go
+	fetchBatch  = 256              // chunks asked for in one go
 	maxCovered  = 1024             // entries looked at before a voter may leave
 	brakeFor    = 5 * time.Second  // writes that would keep a voter from leaving wait so long
 	brakePause  = 25 * time.Second // and go on for so long before they wait again
-	pushToAll   = 4 << 20          // a content of so many bytes goes to all voters at once, a larger one to a majority
 )
 
 // Marks.

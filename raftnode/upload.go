@@ -14,7 +14,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
 	"redhen/raftnode/garbage"
 	"redhen/raftnode/manifest"
 )
@@ -41,8 +40,8 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // the bytes that are expected (zero or less: not known), cannot fit anyway. Then it is chunk.ErrFull,
 // with ErrOldBox, ErrRoomLater or ErrTooLittle where they hold. Past the room of the space's owner it is a PastRoomError.
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
-	u := &upload{s: s, past: passage{s: s}, author: author, size: size, body: r, ahead: s.pushAhead(), puts: semaphore.NewWeighted(manifest.InFlight)}
-	defer u.ahead.stop()
+	u := &upload{s: s, past: passage{s: s}, author: author, size: size, body: r, ahead: &ahead{s: s}, puts: semaphore.NewWeighted(manifest.InFlight)}
+	defer u.ahead.finish()
 	s.uploads.begin(u)
 	c, err := u.build(ctx)
 	passed := len(u.past.hs) > 0
@@ -50,6 +49,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 		err = u.gather(ctx, c)
 	}
 	if err != nil || u.broke || len(c.Chunks) == 0 {
+		u.ahead.stop()
 		s.uploads.end(u)
 	} else {
 		s.uploads.await(ctx, u, c, cmp.Or(s.cfg.GarbageAfter, garbage.DefaultGrace))
@@ -130,7 +130,7 @@ func (u *upload) put(ctx context.Context, b []byte) (h chunk.Hash, err error) {
 			}
 		}
 		u.stored.Add(int64(len(b)))
-		if u.came.Load() > exchange.Small { // else it is all here, and goes with its write
+		if len(b) == chunk.Size && u.came.Load() != u.size { // else all is here, and goes with its write
 			u.ahead.add(h)
 		}
 		return nil
