@@ -41,16 +41,41 @@ func (w Wanted) None() bool { return len(w.words) == 0 }
 
 // In reports whether a name has it.
 func (w Wanted) In(name string) bool {
-	if w.None() {
-		return false
-	}
-	folded, spelled := Forms(name)
+	return w.InForms(Forms(name))
+}
+
+// InForms is In for a name whose Forms are known.
+func (w Wanted) InForms(folded, spelled string) bool {
 	for _, x := range w.words {
 		if !strings.Contains(folded, x.word) && !strings.Contains(folded, x.spelled) && !strings.Contains(spelled, x.word) {
 			return false
 		}
 	}
-	return true
+	return !w.None()
+}
+
+// Clue returns bytes that every name which has it has in one of its Forms: as many as it knows, perhaps none.
+func (w Wanted) Clue() (clue string) {
+	for _, x := range w.words {
+		for _, part := range x.common() {
+			if len(part) > len(clue) {
+				clue = part
+			}
+		}
+	}
+	return clue
+}
+
+// common returns how both spellings begin, and how they end.
+func (x wanted) common() [2]string {
+	a, b, head, tail := x.word, x.spelled, 0, 0
+	for head < min(len(a), len(b)) && a[head] == b[head] {
+		head++
+	}
+	for tail < min(len(a), len(b)) && a[len(a)-1-tail] == b[len(b)-1-tail] {
+		tail++
+	}
+	return [2]string{a[:head], a[len(a)-tail:]}
 }
 
 // Maybe reports whether some names may have it, given whether a word may be in one of their Forms.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
+	"slices"
 	"strings"
 
 	"redhen/provision/alphabet"
@@ -46,16 +47,29 @@ func (v View) Gather(limit int, keys iter.Seq[Key]) (list []Found) {
 		return nil
 	}
 	known := map[NodeID]string{Root: "/"}
+	var e Entry
 	for k := range keys {
-		var e Entry
-		if dir := v.pathInto(k.Dir, known); dir != "" && v.get(nameKey(k.Dir, k.Name), &e) {
-			list = append(list, Found{dir + e.Name, v.listed(e)})
+		dir, key := v.pathInto(k.Dir, known), nameKey(k.Dir, k.Name)
+		if dir == "" {
+			continue
+		}
+		if b := v.Reader.Get(key); b != nil {
+			e = decodeEntry(key, b, &e)
+			list = append(grown(list, limit), Found{dir + e.Name, v.listed(e)})
 		}
 		if len(list) == limit {
 			break
 		}
 	}
 	return list
+}
+
+// grown returns the list with room for one more. Results are large, and append would copy many of them a dozen times.
+func grown(list []Found, limit int) []Found {
+	if len(list) < cap(list) {
+		return list
+	}
+	return slices.Grow(list, min(16+7*len(list), limit-len(list)))
 }
 
 // pathInto returns the path of a directory with a slash at its end, and adds it to those that
@@ -81,6 +95,7 @@ const isDirField = "\x04\xf5"
 // says no, it leaves out that directory and all below it. A name is good until the next one comes.
 func (v View) Walk(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byte] {
 	return func(yield func(NodeID, []byte) bool) {
+		var e Entry
 		for dirs := []NodeID{Root}; len(dirs) > 0; dirs = dirs[1:] {
 			if !enter(dirs[0], v.digest(dirs[0])) {
 				continue
@@ -90,8 +105,7 @@ func (v View) Walk(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byte] {
 					continue // the root's own row
 				}
 				if bytes.Contains(b, []byte(isDirField)) {
-					var e Entry
-					if decode(k, b, &e); e.IsDir {
+					if e = decodeEntry(k, b, &e); e.IsDir {
 						dirs = append(dirs, e.Node)
 					}
 				}

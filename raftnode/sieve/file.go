@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sort"
+	"strings"
 
 	"redhen/provision/alphabet"
 	"redhen/raftnode/catalog"
@@ -18,7 +19,7 @@ import (
 // A file is pages, a table, and an end. Numbers have four bytes, big-endian. All is in the order of catalog.Key.
 //
 //	page:  runs, each of a directory, a length, and lines
-//	line:  a folded name; behind tabs its alphabet.Forms, as far as they differ; a newline
+//	line:  a folded name; behind tabs its alphabet.Forms, but for the last ones if they repeat what is before; a newline
 //	table: for each directory its ID and its digest; then for each page its length, its checksum and its filter
 //	end:   the number of directories, that of pages, and the checksum of the table and the format
 const (
@@ -37,7 +38,7 @@ var errDamaged = errors.New("not a whole file of names")
 
 // tableSum fits no file of another format, nor one whose names were folded by other rules.
 func tableSum(table []byte) uint32 {
-	return crc32.Update(checksum([]byte("names 1, "+alphabet.Rules())), crc32.MakeTable(crc32.Castagnoli), table)
+	return crc32.Update(checksum([]byte("names 2, "+alphabet.Rules())), crc32.MakeTable(crc32.Castagnoli), table)
 }
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
@@ -105,21 +106,17 @@ func (f *file) keys(wanted alphabet.Wanted) iter.Seq[catalog.Key] {
 
 // sift yields the names of a page that are wanted, and reports whether the search goes on.
 func (f *file) sift(page []byte, wanted alphabet.Wanted, yield func(catalog.Key) bool) bool {
+	clue := []byte(wanted.Clue())
 	for len(page) > 0 {
 		if len(page) < runHead || number(page[idSize:]) > int64(len(page)-runHead) {
 			f.err = errDamaged
 			return false
 		}
 		dir, lines := catalog.NodeID(page), page[runHead:][:number(page[idSize:])]
-		if page = page[runHead+len(lines):]; !mayBeIn(lines, wanted) {
-			continue
-		}
-		for line := range bytes.Lines(lines) {
-			if !mayBeIn(line, wanted) {
-				continue
-			}
-			name, _, _ := bytes.Cut(line[:len(line)-1], []byte{'\t'})
-			if k := (catalog.Key{Dir: dir, Name: string(name)}); wanted.In(k.Name) && !yield(k) {
+		page = page[runHead+len(lines):]
+		for line := range linesWith(lines, clue) {
+			name, folded, spelled := fields(line)
+			if wanted.InForms(folded, spelled) && !yield(catalog.Key{Dir: dir, Name: name}) {
 				return false
 			}
 		}
@@ -127,6 +124,30 @@ func (f *file) sift(page []byte, wanted alphabet.Wanted, yield func(catalog.Key)
 	return true
 }
 
-func mayBeIn(lines []byte, wanted alphabet.Wanted) bool {
-	return wanted.Maybe(func(word string) bool { return bytes.Contains(lines, []byte(word)) })
+// linesWith goes through the lines that have a clue, without their newlines.
+func linesWith(lines, clue []byte) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for len(lines) > 0 {
+			at := bytes.Index(lines, clue)
+			if at < 0 {
+				return
+			}
+			var line []byte
+			line, lines, _ = bytes.Cut(lines[bytes.LastIndexByte(lines[:at], '\n')+1:], []byte{'\n'})
+			if !yield(string(line)) {
+				return
+			}
+		}
+	}
+}
+
+func fields(line string) (name, folded, spelled string) {
+	name, forms, more := strings.Cut(line, "\t")
+	if !more {
+		return name, name, name
+	}
+	if folded, spelled, more = strings.Cut(forms, "\t"); !more {
+		spelled = folded
+	}
+	return name, folded, spelled
 }

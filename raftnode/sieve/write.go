@@ -91,7 +91,7 @@ func directories(ctx context.Context, v catalog.View) (rows [][dirSize]byte) {
 func (w *writer) addLine(name []byte) {
 	w.lines = append(w.lines, name...)
 	folded, spelled := alphabet.Forms(string(name))
-	if folded != string(name) {
+	if folded != string(name) || spelled != folded {
 		w.lines = append(append(w.lines, '\t'), folded...)
 	}
 	if spelled != folded {
