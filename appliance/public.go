@@ -210,11 +210,11 @@ const rotatedName = "domain/rotated"
 // afterTheft changes the circle's secret and the certificates' keys once for a box that
 // was stolen or has parted: it is the leader's to do. The token only a person can change; status asks for it.
 func (a *Appliance) afterTheft(ctx context.Context) error {
-	if leads, some := a.leadsCircle(ctx); !leads || !some {
-		return nil
-	}
 	stolen := a.circle.Roster().LastShutOut() // no clock is asked
 	if stolen == 0 {
+		return nil
+	}
+	if leads, some := a.leadsCircle(ctx); !leads || !some {
 		return nil
 	}
 	raw, err := a.public.vault.Get(rotatedName)

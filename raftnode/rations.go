@@ -81,11 +81,18 @@ func (rs *rations) addTo(st *Status) {
 	t, _ := rs.terms(0)
 	use, _ := rs.ledger.Use(t)
 	st.Room = RoomStatus{Others: use.Others, Unconfirmed: use.Unconfirmed}
+	owners := map[ident.ShardID]ident.AccountID{}
+	_ = rs.circle.Directory(func(v directory.View) error { // without a circle no space has one
+		for _, s := range v.Spaces() {
+			owners[s.ID] = s.Owner
+		}
+		return nil
+	})
 	for i, sh := range st.Shards {
 		if sh.Replica == 0 || sh.Shard == ident.CircleShard {
 			continue
 		}
-		if left := rs.left(sh.Shard); left.Lacks(chunk.Size) > 0 {
+		if left := rs.ledger.Left(t, owners[sh.Shard]); left.Lacks(chunk.Size) > 0 {
 			st.Shards[i].Bound = left.By
 		}
 	}

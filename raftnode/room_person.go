@@ -76,8 +76,11 @@ func (rs *rations) Allowances() map[ident.AccountID]Allowance {
 	_ = rs.circle.Directory(func(v directory.View) error { // without a circle there is nobody
 		if v.Roster() != nil && v.Formats() >= 2 {
 			spaces = v.Spaces()
+			named := boundAnywhere(v)
 			for _, a := range v.Accounts() {
-				all[a.ID] = allowed(v, a.ID)
+				if all[a.ID] = (Allowance{}); named[a.ID] {
+					all[a.ID] = allowed(v, a.ID)
+				}
 			}
 		}
 		return nil
@@ -88,6 +91,17 @@ func (rs *rations) Allowances() map[ident.AccountID]Allowance {
 		all[who] = a
 	}
 	return all
+}
+
+// boundAnywhere returns those to whom any box gives a room of their own: nobody else has a bound.
+func boundAnywhere(v directory.View) map[ident.AccountID]bool {
+	named := map[ident.AccountID]bool{}
+	for _, b := range v.Roster().Members() {
+		for who := range v.BoxSettings(b.ID).Room {
+			named[who] = true
+		}
+	}
+	return named
 }
 
 // PastRoomError says that bytes would take the owner of a space past their Allowance. It is a chunk.ErrFull.
