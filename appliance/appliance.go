@@ -375,6 +375,7 @@ func (a *Appliance) openPeople() (err error) {
 		Out:          a.out,
 		Tickets:      a.circle.Desk().Tickets,
 		Public:       a.publicName,
+		Stirred:      a.node.Stirred,
 		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
 		CardProblems: a.cardProblems,
 		MendedNotes:  a.mendedNotes,

@@ -75,6 +75,9 @@ func (n *Node) Recall(ctx context.Context) error {
 // houses, and tries until ctx ends.
 func (n *Node) Barrier(ctx context.Context) error { return n.loop.barrier(ctx, ident.CircleShard) }
 
+// Stirred returns a channel that is closed when anything happens next in a shard here, or to the chunks.
+func (n *Node) Stirred() <-chan struct{} { return n.stir.next() }
+
 // News returns a channel that is closed when the circle shard changes next.
 func (n *Node) News() <-chan struct{} {
 	return n.circle.News()

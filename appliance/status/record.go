@@ -22,6 +22,7 @@ const recordEvery = 15 * time.Second
 func (w *Watch) Run(ctx context.Context) error {
 	tick := time.NewTicker(recordEvery)
 	defer tick.Stop()
+	var last lull
 	for {
 		select {
 		case <-ctx.Done():
@@ -31,7 +32,12 @@ func (w *Watch) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
+		if last.lasts(w.cfg) {
+			continue
+		}
+		last = beginLull(w.cfg)
 		if err := w.record(ctx); err != nil && ctx.Err() == nil {
+			last = lull{}
 			w.cfg.Logger.Debug("diary", "err", err)
 		}
 	}

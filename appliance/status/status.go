@@ -39,6 +39,8 @@ type Config struct {
 	Node Node
 	// Links tells how this box reaches the others; nil: by its beats alone. (*p2p.Host).Links fits.
 	Links func() []p2p.Link
+	// Stirred is closed when anything happens at the node; nil: that may be at any time. (*raftnode.Node).Stirred fits.
+	Stirred func() <-chan struct{}
 	// Outside tells whether some box of the circle can be reached from the internet; nil: yes.
 	Outside func() bool
 	// Strangers tells whether strangers may help boxes to find each other, and whether they do
