@@ -3,6 +3,7 @@ package alphabet
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -126,5 +127,18 @@ func BenchmarkSort(b *testing.B) {
 	}
 	for b.Loop() {
 		Sort(slices.Clone(names), func(s string) string { return s })
+	}
+}
+
+// TestRulesNameTheForms: forms are stored, so whoever changes them changes Rules.
+func TestRulesNameTheForms(t *testing.T) {
+	sum := crc32.NewIEEE()
+	for r := range rune(0x3100) {
+		folded, spelled := Forms(string(r))
+		fmt.Fprintln(sum, folded, spelled)
+	}
+	want, known := map[string]uint32{"1, Unicode 15.0.0 and 15.0.0": 0xf2d20f5}[Rules()]
+	if got := sum.Sum32(); !known || got != want {
+		t.Errorf("rules %q give forms with the sum %#x: raise their number if Unicode is the same, and note both here", Rules(), got)
 	}
 }
