@@ -137,11 +137,7 @@ func (s *Space) allowance() (owner ident.AccountID, a Allowance) {
 	})
 	if a.Bounded {
 		a.Takes = s.rations.takes(spaces)[owner]
-		for _, p := range s.out.Writes() {
-			if p.Op.Content != nil && s.lacks(p.ID) {
-				a.Takes += p.Op.Content.Size
-			}
-		}
+		a.Takes += s.undecidedBytes()
 	}
 	return owner, a
 }

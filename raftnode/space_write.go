@@ -249,6 +249,21 @@ func (s *Space) lacks(id catalog.WriteID) (lacks bool) {
 	return lacks
 }
 
+// undecidedBytes returns those of the writes of this box that a state here lacks, with one look at that: hundreds may wait.
+func (s *Space) undecidedBytes() (bytes int64) {
+	if rep, ps := s.here(), s.out.Writes(); rep != nil {
+		_ = rep.State.View(func(r kv.Reader) error { // one that cannot be read is as good as none
+			for _, p := range ps {
+				if p.Op.Content != nil && !(catalog.View{Reader: r}).Decided(p.ID) {
+					bytes += p.Op.Content.Size
+				}
+			}
+			return nil
+		})
+	}
+	return bytes
+}
+
 // caughtUp waits until the state here has an index, in this replica or one that
 // takes its place, or has been waited for long, or there is none any more; then readers ask others. False when
 // the Node ends first.
