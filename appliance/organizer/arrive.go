@@ -14,9 +14,6 @@ import (
 	"redhen/appliance/space"
 )
 
-// writers is how many entries of an import are written at once: each waits for the other houses.
-const writers = 32
-
 // An arrival is an entry of an import, as the file that it is to be.
 type arrival struct {
 	name string
@@ -37,7 +34,7 @@ func (im *importer) write(ctx context.Context, c Collection, all []arrival) erro
 		im.result.Titles = append(im.result.Titles, c.Title)
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(writers)
+	g.SetLimit(space.SideBySide)
 	for _, a := range all {
 		g.Go(func() error {
 			if err := ctx.Err(); err != nil {

@@ -2,6 +2,7 @@ package files
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -9,8 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/space"
 	"redhen/appliance/upload"
+	"redhen/appliance/web/page"
+	"redhen/raftnode/manifest"
 )
 
 // bundleOf is the body of files, given as pairs of path and content; a path that ends in a slash is a folder.
@@ -62,6 +66,26 @@ func TestEachFileOfABundleHasItsOutcome(t *testing.T) {
 	}
 	if got := b.body(b.do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
 		t.Errorf("%d bytes are not those that were sent", len(got))
+	}
+}
+
+// An inbox says itself where files go, and finds each again by the id for which it wants a picture.
+func TestABundleForAnInbox(t *testing.T) {
+	w, b := ada(t)
+	in := &Inbox{
+		Folder: func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/Photos/2026" },
+		Draw:   func(_, id string) string { return id },
+	}
+	var drawn space.Info
+	b.server.HandleFunc("POST /add/{path...}", func(answer http.ResponseWriter, r *http.Request) {
+		q := w.site.Request(answer, r)
+		q.Who = account.Session{Account: idOf("ada"), Name: "ada"}
+		q.Run(func(q *page.Request) error { return w.pages.Begin(q, in) })
+		drawn, _ = w.pages.Arrived(q, "k.1")
+	})
+	a, code := b.piece("POST", "/add/?bundle=k", bundleOf("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
+	if code != http.StatusOK || len(a.Files) != 3 || a.Files[1].Draw != "k.1" || a.Files[2].Draw != "" || drawn.Path != "/Photos/2026/image (2).jpg" {
+		t.Errorf("%d %+v; the second is at %q", code, a, drawn.Path)
 	}
 }
 
