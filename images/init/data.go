@@ -10,8 +10,6 @@ import (
 	"time"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
-
 	"redhen/images/datapart"
 	"redhen/images/layout"
 )
@@ -126,7 +124,7 @@ func (s *system) dataIsThere() {
 
 // sparing has ext4 write no times of reading, and those of writing along with other changes or twice a day. Else its
 // journal notes every five seconds when the raft log was written, which takes half as much again as the log.
-const sparing = unix.MS_NOATIME | unix.MS_LAZYTIME
+const sparing = syscall.MS_NOATIME | 1<<25 // MS_LAZYTIME
 
 // writable reports whether a table of mounts has a device writable at dir.
 func writable(mounts, device, dir string) (ok bool) {
