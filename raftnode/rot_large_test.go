@@ -89,6 +89,7 @@ func (r *rotting) secondGoesOn(second string) {
 
 // Rule: the card is spared the flushes of a state as long as other houses have its entries, and no longer.
 func TestAStateRestsWhileOthersHaveItsEntries(t *testing.T) {
+	const secondPasses = 35 * time.Second // a second copy that is still due flushes the state, too
 	for houses, rests := range map[int]bool{1: false, 2: true} {
 		inRotting(t, raftnodetest.Config{}, houses, func(r *rotting) {
 			lags := func(after time.Duration) bool {
@@ -98,6 +99,9 @@ func TestAStateRestsWhileOthersHaveItsEntries(t *testing.T) {
 				written, _ := kv.Peek(r.state(r.space))
 				return written < applied
 			}
+			time.Sleep(secondPasses)
+			r.putNote() // the rest begins with this at the latest
+			time.Sleep(secondPasses)
 			if r.putNote(); lags(time.Minute) != rests {
 				r.Fatalf("%d houses: the state rests: %v", houses, !rests)
 			}
