@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -273,5 +274,39 @@ func TestADamagedBranchIsToldOf(t *testing.T) {
 			t.Errorf("left: %v, %v", left, err)
 		}
 		together(t, ctx, c, space) // all of it was in the journal by then
+	})
+}
+
+// Rule: a state that is damaged beyond what the box can restore is not made good with that of the other side, which a
+// placement may still name: what only this side had would be gone without a word.
+func TestADamagedStateIsNotFetchedFromTheOtherSide(t *testing.T) {
+	inCircle(t, []string{"b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		b, space := c.Box("b"), newSpace(t, ctx, c, 1)
+		a, err := c.Add(ctx, "a", "a house") // later: its log does not have the beginning
+		third, err2 := c.Add(ctx, "c", "c house")
+		allWell(t, err, err2)
+		waitVoters(t, ctx, c, ident.CircleShard, 3)
+		waitVoters(t, ctx, c, space, 3)
+		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		time.Sleep(10 * time.Second)
+		allWell(t, b.TakeOver(ctx, a.Key.BoxID(), third.Key.BoxID()))
+		until(t, ctx, "b decides alone", func() bool { return shardAt(t, ctx, b, space).Leads })
+		mustPut(t, ctx, b, space, "only-b", []byte("1"))
+		_, _, err = c.Place(ctx, "a") // so that b answers it
+		allWell(t, err, c.Gone(ctx, "b", ""))
+		third.Crash()
+		a.Stop()
+		damageState(t, a, space)
+		seconds, err := filepath.Glob(filepath.Join(a.Dir(), "shards", space.String()+"-*"+statedir.DotSecond))
+		for _, path := range seconds {
+			allWell(t, os.Remove(path))
+		}
+		allWell(t, err)
+		c.Mesh.Heal()
+		allWell(t, a.Start())
+		time.Sleep(time.Second)
+		if said := c.Said.Of("a", "state fetched again"); len(said) > 0 || len(c.Said.Of("a", "shard stops")) == 0 {
+			t.Errorf("fetched: %v; want it to wait", said)
+		}
 	})
 }

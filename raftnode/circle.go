@@ -127,6 +127,19 @@ func (c *circle) whomToAsk(shard ident.ShardID) []ident.BoxID {
 	return c.holders(shard)
 }
 
+// isOut reports whether the records here say that a box is in the circle no more.
+func (c *circle) isOut(box ident.BoxID) (out bool) {
+	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.standIn != nil {
+		return false
+	}
+	_ = c.Directory(func(v directory.View) error { // without records nobody is
+		_, known := v.Roster().Box(box)
+		out = known && !v.Roster().Active(box)
+		return nil
+	})
+	return out
+}
+
 // sources lists the boxes to fetch from: those that are known to have it, then
 // everybody who holds the shard.
 func (c *circle) sources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {

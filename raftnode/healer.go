@@ -87,6 +87,9 @@ func (h *healer) fetchState(ctx context.Context, rep *replica, path string) (uin
 	}
 	last := errors.New("no other house holds it")
 	for _, box := range h.peers.Nearest(h.circle.whomToAsk(rep.Shard)) {
+		if h.circle.isOut(box) { // a placement names it a while longer, but what it has is another history
+			continue
+		}
 		index, err := h.copies.fetchInto(ctx, box, stateCall{Shard: rep.Shard, AtLeast: first - 1}, path)
 		if err == nil {
 			return index, nil
