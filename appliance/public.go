@@ -68,7 +68,7 @@ func (a *Appliance) openPublic() (err error) {
 	}
 	p.hosts = a.newHosts()
 	p.line = line.New(line.Config{
-		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, Trips: a.farTrips, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
+		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, Trips: a.farTrips, Measure: a.host.Measure, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
 	})
 	p.here = ingress.NewListener(a.servesPublicly)
 	p.here.Declines, p.here.Sent = a.declines, p.line.Sent

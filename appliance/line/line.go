@@ -30,6 +30,8 @@ type Config struct {
 	Sends func() int64
 	// Trips are the last round trips to boxes in other houses; nil: there are none.
 	Trips func() map[ident.BoxID]time.Duration
+	// Measure is called while visitors are served: then Trips must be new with every beat. nil: they always are.
+	Measure func()
 	// File keeps the month over a restart; empty: nothing does.
 	File string
 	// Monthly is how many bytes visitors get in 30 days; zero: 100 GB.
@@ -62,6 +64,9 @@ func New(cfg Config) *Line {
 	if cfg.Trips == nil {
 		cfg.Trips = func() map[ident.BoxID]time.Duration { return nil }
 	}
+	if cfg.Measure == nil {
+		cfg.Measure = func() {}
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -84,6 +89,7 @@ func (l *Line) rate(held bool) int64 {
 	if given := l.cfg.Sends(); given > 0 {
 		return max(given/2, 2*slice)
 	}
+	l.cfg.Measure()
 	return l.gauge.now(held)
 }
 

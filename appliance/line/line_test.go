@@ -183,8 +183,9 @@ func TestTheLineIsFoundOut(t *testing.T) {
 	}{{375_000, false, 0.45, 0.7}, {tenMbit, false, 0.45, 0.7}, {tenMbit, true, 0.4, 0.6}, {375_000, true, 0.4, 0.6}, {10 * tenMbit, false, 0.17, 0.21}} {
 		synctest.Test(t, func(t *testing.T) {
 			var queue, got float64 // bytes
-			l := New(Config{Trips: func() map[ident.BoxID]time.Duration {
-				wait := time.Duration(queue / c.line * float64(time.Second))
+			var wait time.Duration
+			measure := func() { wait = time.Duration(queue / c.line * float64(time.Second)) }
+			l := New(Config{Measure: measure, Trips: func() map[ident.BoxID]time.Duration {
 				return map[ident.BoxID]time.Duration{"near": 20*time.Millisecond + wait, "far": 200*time.Millisecond + wait}
 			}})
 			const span = 600 // seconds

@@ -37,6 +37,7 @@ type echo struct {
 // conn is what we know of one connection with a member.
 type conn struct {
 	since time.Time
+	heard time.Time      // see Heard. Guarded by Host.mu.
 	asked time.Time      // of the beat that waits for its echo; zero = none does. Guarded by Host.mu.
 	trip  time.Duration  // the last one. Guarded by Host.mu.
 	rtt   time.Duration  // smoothed; 0 = not measured. Guarded by Host.mu.
@@ -95,6 +96,7 @@ func (h *Host) replaced(by network.Conn) {
 // found dead or moved, so that it is our own line that changed. There is no use in
 // waiting for each to miss three.
 func (h *Host) doubt() {
+	h.Measure()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for c, st := range h.conns {
@@ -202,7 +204,7 @@ func (h *Host) beats(ctx context.Context, c network.Conn, st *conn) error {
 		if err := h.learn(st, time.Since(sent), e.Seen); err != nil {
 			return err
 		}
-		if !pause(ctx, h.cfg.Beat) {
+		if !h.awaitBeat(ctx, st) {
 			return ctx.Err()
 		}
 	}

@@ -49,7 +49,7 @@ type Link struct {
 	Via   ident.BoxID   // the relaying member, while Relayed
 	Since time.Time     // when the connection began, or when it was lost; zero = never connected
 	RTT   time.Duration // smoothed; 0 = not measured
-	Trip  time.Duration // of the last beat alone
+	Trip  time.Duration // of the last beat alone; see Measure
 	Addr  string        // the other end, as a multiaddr
 
 	// Ignored is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.

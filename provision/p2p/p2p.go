@@ -52,7 +52,7 @@ type Config struct {
 	MDNS     bool          // find members on the local network
 	PortMap  bool          // ask the router for a port
 	MapTCP   []int         // more ports to ask the router for, of other doors on this machine
-	Beat     time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it.
+	Beat     time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
 	Logger   *slog.Logger  // nil = none
 
 	// FindRouter finds the router to ask; nil = by UPnP and NAT-PMP on the local network.
@@ -161,6 +161,8 @@ type Host struct {
 	rents    rents
 	changed  chan struct{} // closed at the next change
 	closed   bool
+
+	measured time.Time // see Measure
 
 	reconcile chan struct{} // capacity 1: the members changed
 	republish chan struct{} // capacity 1: our own addresses may have changed

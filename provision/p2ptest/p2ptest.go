@@ -126,6 +126,28 @@ type Spot struct {
 	router *Router // nil: the spot has a public address itself
 	addr   netip.Addr
 	cut    atomic.Bool
+
+	mu   sync.Mutex
+	sent map[netip.Addr]int // see Sent
+}
+
+// ipAndUDP is the bytes of the headers of a packet.
+const ipAndUDP = 28
+
+// Sent returns the bytes of all UDP packets from the spot to an address, with their headers.
+func (s *Spot) Sent(to netip.Addr) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sent[to]
+}
+
+func (s *Spot) count(p packet) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sent == nil {
+		s.sent = map[netip.Addr]int{}
+	}
+	s.sent[p.dst.Addr()] += ipAndUDP + len(p.body)
 }
 
 // Cut pulls the box's own cable, or puts it back: nothing leaves the spot and

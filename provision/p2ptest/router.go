@@ -299,7 +299,6 @@ func (p *pipe) delay(size int) (time.Duration, bool) {
 	if p == nil {
 		return 0, true
 	}
-	const header = 28 // IP and UDP
 	now := time.Now()
 	if p.busy.Before(now) {
 		p.busy = now
@@ -307,7 +306,7 @@ func (p *pipe) delay(size int) (time.Duration, bool) {
 	if p.busy.Sub(now).Seconds()*p.rate/8 > float64(p.queue) {
 		return 0, false
 	}
-	p.busy = p.busy.Add(time.Duration(float64((size+header)*8) / p.rate * float64(time.Second)))
+	p.busy = p.busy.Add(time.Duration(float64((size+ipAndUDP)*8) / p.rate * float64(time.Second)))
 	return p.busy.Sub(now), true
 }
 

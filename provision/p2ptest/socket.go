@@ -80,6 +80,7 @@ func (k *socket) WriteTo(b []byte, to net.Addr) (int, error) {
 	}
 	dst := to.(*net.UDPAddr).AddrPort()
 	p := packet{k.local, netip.AddrPortFrom(dst.Addr().Unmap(), dst.Port()), slices.Clone(b)}
+	k.spot.count(p)
 	r := k.spot.router
 	switch {
 	case r == nil:

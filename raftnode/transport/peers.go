@@ -42,6 +42,8 @@ type Host interface {
 	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 	// Changed is closed when links have changed.
 	Changed() <-chan struct{}
+	// Heard is told of every frame, which shows that the connection of its stream lives.
+	Heard(p2p.Stream)
 }
 
 var _ Host = (*p2p.Host)(nil)
@@ -253,6 +255,7 @@ func (p *Peers) takeFrames(ctx context.Context, from ident.BoxID, s p2p.Stream) 
 		if err != nil {
 			return
 		}
+		p.cfg.Host.Heard(s)
 		p.mu.Lock()
 		fn, current := p.receive, in.newest == s
 		p.mu.Unlock()

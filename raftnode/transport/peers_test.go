@@ -49,6 +49,8 @@ func (h *meshHost) Handle(protocol string, who p2p.Access, fn func(context.Conte
 	h.net.Handle(protocol, func(ctx context.Context, from ident.BoxID, s Stream) { fn(ctx, from, s) })
 }
 
+func (h *meshHost) Heard(p2p.Stream) {}
+
 func (h *meshHost) Changed() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
