@@ -105,6 +105,9 @@ func (n *Node) First(space ident.ShardID, owner ident.AccountID, copies int) ([]
 // this box, unless its friends know better (see clock.Agreed). It jumps, and measures nothing.
 func (n *Node) Date() time.Time { return clock.Agreed(n.now().Round(0), n.peers.Clocks()) }
 
+// Clocks returns what the clocks of the other boxes in reach show now, by their beats.
+func (n *Node) Clocks() []time.Time { return n.peers.ClocksThere() }
+
 // Files.
 
 // Space returns the space of an ID, also while this box knows nothing of it yet.

@@ -28,7 +28,9 @@ type group struct {
 
 	lead       ident.ReplicaID
 	term       uint64
-	leaderLost time.Time // since when no leader is known; zero while one is
+	leaderLost time.Time     // since when no leader is known; zero while one is
+	moved      chan struct{} // closed and renewed when lead changes
+	haste      haste
 
 	standing standing
 	unled    bool // it lost its place while no other box led it: its state is compared before it goes
@@ -76,7 +78,7 @@ func (l *loop) newGroup(rep *replica) (*group, error) {
 		reading:  map[string]func(uint64){},
 	}
 	g.mem = *rep.Members()
-	g.leaderLost = l.now()
+	g.leaderLost, g.moved = l.now(), make(chan struct{})
 	applied, _ := rep.State.Applied()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
@@ -170,6 +172,7 @@ func (g *group) tick() {
 	g.rn.Tick()
 	g.calm++
 	g.look()
+	g.tickHaste()
 	if g.eager > 0 && g.lead == 0 {
 		g.eager--
 		if g.eager%heartbeatTicks == 0 {
@@ -193,7 +196,7 @@ func (g *group) step(from ident.BoxID, m *pb.Message) {
 		g.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
 		return
 	}
-	if !g.mayElect(from, m) || !g.agrees(from, m) {
+	if !g.mayElect(from, m) || !g.agrees(from, m) || g.splitsVotes(m) {
 		return
 	}
 	if m.GetType() == pb.MsgSnap {
@@ -312,10 +315,13 @@ func (g *group) leaderIs(id ident.ReplicaID) {
 	if id == 0 {
 		g.leaderLost = g.now()
 	} else {
-		g.leaderLost = time.Time{}
+		g.leaderLost, g.haste = time.Time{}, haste{}
 	}
 	g.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rn.BasicStatus().GetTerm())
+	moved := g.moved
+	g.moved = make(chan struct{})
 	g.rep.publish(g)
+	close(moved)
 	g.rep.changed()
 }
 
@@ -365,6 +371,7 @@ func (g *group) write(m *pb.Message) {
 	}
 	w.Done = func(err error) {
 		g.mail.put(func() {
+			g.loop.logWait.end(g.now())
 			if err != nil {
 				g.loop.stopWith(fmt.Errorf("raft log: %w", err))
 				return
@@ -377,6 +384,7 @@ func (g *group) write(m *pb.Message) {
 			g.deliver(m.GetResponses())
 		})
 	}
+	g.loop.logWait.begin(g.now())
 	g.cfg.Log.Submit(w)
 }
 

@@ -19,6 +19,7 @@ type loop struct {
 	frames     map[ident.BoxID]*frame // to be sent at the end of this turn
 	frameBytes map[ident.BoxID]int
 	beats      *beats
+	logWait    logWait
 	outside    outside
 	wishes     wishes
 	fatal      error
@@ -31,7 +32,7 @@ func newLoop(b *base) *loop {
 		base: b, groups: map[ident.ShardID]*group{}, unbegun: map[ident.ShardID]bool{},
 		frames: map[ident.BoxID]*frame{}, frameBytes: map[ident.BoxID]int{},
 	}
-	l.beats = &beats{b, l, map[ident.BoxID]*pulse{}}
+	l.beats = &beats{b, l, newDeputy(b), map[ident.BoxID]*pulse{}}
 	return l
 }
 
@@ -40,6 +41,7 @@ func (l *loop) run(ctx context.Context) error {
 	defer tick.Stop()
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
+	defer l.beats.deputy.stop()
 	flush := time.NewTicker(flushEvery)
 	defer flush.Stop()
 	done, deadline := ctx.Done(), (<-chan time.Time)(nil)
@@ -55,6 +57,7 @@ func (l *loop) run(ctx context.Context) error {
 			l.quit = done == nil && !l.leadsAny()
 		case <-beat.C:
 			l.beats.send()
+			l.heedLog()
 			l.raiseLevel()
 			l.reconcile()
 			l.askCounted()
@@ -76,6 +79,7 @@ func (l *loop) tick() {
 		g.tick()
 		g.maySleep()
 	}
+	l.beats.tick()
 }
 
 // work looks at every group with news, then sends what they had to say.
@@ -119,6 +123,10 @@ func (l *loop) sendFrame(to ident.BoxID) {
 
 // receive takes a frame from the network.
 func (l *loop) receive(from ident.BoxID, b []byte) {
+	if isBrief(b) {
+		l.mail.put(func() { l.beats.hearBrief(from, b) })
+		return
+	}
 	f, err := decodeFrame(b)
 	if err != nil {
 		l.log.Warn("frame refused", "box", from.Short(), "err", err)
@@ -128,6 +136,10 @@ func (l *loop) receive(from ident.BoxID, b []byte) {
 }
 
 func (l *loop) hear(from ident.BoxID, f frame) {
+	l.beats.hearSign(from)
+	if f.empty() {
+		l.beats.peer(from).reads = true
+	}
 	for _, rm := range f.Raft {
 		g := l.groups[rm.Shard]
 		if g == nil {
@@ -184,10 +196,14 @@ func (l *loop) stopWith(err error) {
 	}
 }
 
-func (l *loop) flushAll() {
-	if l.cfg.Log.Full() {
-		l.handOver() // others can go on; what this box leads waits for its log
+// heedLog has others lead, who can go on, while the log here does not.
+func (l *loop) heedLog() {
+	if l.cfg.Log.Full() || l.logWait.hangs(l.now()) {
+		l.handOver()
 	}
+}
+
+func (l *loop) flushAll() {
 	for _, g := range l.groups {
 		g.rep.flush()
 		g.followSnapshots()
@@ -195,7 +211,7 @@ func (l *loop) flushAll() {
 	}
 }
 
-// handOver moves leadership to others before a planned stop.
+// handOver moves leadership to others.
 func (l *loop) handOver() {
 	for _, g := range l.groups {
 		if to := g.heir(); to != 0 {

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -12,7 +13,8 @@ import (
 // readIndex asks raft once for an index that every earlier commit is below or
 // at. Each try has a context of its own: a reused one may get a stale answer
 // (etcd-io/etcd#20418).
-func (l *loop) readIndex(ctx context.Context, shard ident.ShardID) (uint64, error) {
+func (l *loop) readIndex(ctx context.Context, rep *replica) (uint64, error) {
+	shard, moved := rep.Shard, rep.leaderMoves()
 	ctx, end := context.WithTimeout(ctx, readIndexFor)
 	defer end()
 	got := make(chan uint64, 1)
@@ -27,14 +29,15 @@ func (l *loop) readIndex(ctx context.Context, shard ident.ShardID) (uint64, erro
 	select {
 	case index := <-got:
 		return index, nil
+	case <-moved: // raft has dropped the question
 	case <-ctx.Done():
-		l.mail.put(func() {
-			if g := l.groups[shard]; g != nil {
-				delete(g.reading, key)
-			}
-		})
-		return 0, ctx.Err()
 	}
+	l.mail.put(func() {
+		if g := l.groups[shard]; g != nil {
+			delete(g.reading, key)
+		}
+	})
+	return 0, cmp.Or(ctx.Err(), errMoved)
 }
 
 // readAt is raft's answer to a ReadIndex.
@@ -53,7 +56,7 @@ func (l *loop) barrier(ctx context.Context, shard ident.ShardID) error {
 		return ErrNoSpace
 	}
 	for {
-		index, err := l.readIndex(ctx, shard)
+		index, err := l.readIndex(ctx, rep)
 		if err == nil {
 			err := rep.reach(ctx, index)
 			if err == nil {

@@ -15,11 +15,14 @@ import (
 type beats struct {
 	*base
 	loop   *loop
+	deputy *deputy
 	pulses map[ident.BoxID]*pulse
 }
 
 // pulse is what was heard of one box.
 type pulse struct {
+	signs
+	briefing
 	last    time.Time // of the last beat; zero before the first, and when silence was noticed
 	heard   time.Time // of the last beat, whatever came after
 	since   time.Time // of the first beat without a break
@@ -58,9 +61,30 @@ func (b *beats) send() {
 		if b.alive(box) {
 			beat.Tally = b.tallies.Tell(box)
 		}
-		b.loop.post(box, func(f *frame) { f.Beat = beat }, 64+beat.Tally.Size())
+		b.post(box, p, beat)
 	}
+	b.deputy.rest()
 	b.noticeSilence()
+}
+
+// post sends a beat in as few bytes as the box can read.
+func (b *beats) post(to ident.BoxID, p *pulse, beat *beat) {
+	if brief := p.shorten(*beat); brief != nil {
+		b.cfg.Net.Send(to, brief)
+		return
+	}
+	b.loop.post(to, func(f *frame) { f.Beat = beat }, 64+beat.Tally.Size())
+	if p.greets() {
+		b.loop.sendFrame(to) // first: what a box reads is forgotten with its boot number
+		b.sendSign(to)
+	}
+}
+
+func (b *beats) hearBrief(from ident.BoxID, brief []byte) {
+	b.hearSign(from)
+	if beat, ok := b.peer(from).lengthen(brief); ok {
+		b.hear(from, beat)
+	}
 }
 
 // noticeSilence wakes what is shared with boxes that fell silent, also those that
@@ -110,6 +134,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 		p.since = now
 		b.log.Info("box is there", "box", from.Short())
 	}
+	p.briefing.hear(beat, fresh)
 	p.last, p.heard, p.boot, p.sent, p.arrived = now, now, beat.Boot, beat.Sent, now
 	if beat.Echo != 0 {
 		if rtt := time.Duration(now.UnixNano() - beat.Echo - beat.Lay); rtt >= 0 && rtt < time.Minute {

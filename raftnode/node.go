@@ -84,7 +84,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.roots = &roots{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, bygone: map[ident.ShardID]ident.ReplicaID{}}
 	n.upkeep = &upkeep{base: b, roots: n.roots}
 	n.room = newRoom(b, n.diary, n.spaces, n.roots, n.upkeep)
-	n.reporter = &reporter{b, n.loop, n.spaces, n.branches, n.upkeep}
+	n.reporter = &reporter{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, upkeep: n.upkeep}
 	n.notices = &notices{base: b, settler: n.settler, reporter: n.reporter, held: map[ident.ShardID]int{}}
 	n.lifecycle = &lifecycle{b, n.loop, n.diary, n.branches}
 	n.eras = &eras{b, n.loop, n.settler, n.copies, n.branches, n.lifecycle}

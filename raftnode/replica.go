@@ -83,6 +83,8 @@ type groupView struct {
 	progress   map[ident.ReplicaID]uint64 // matched index, at the leader
 	last       uint64
 	leaderLost time.Time // since when no leader is known; zero while one is
+
+	moved <-chan struct{} // closed when lead is another
 }
 
 // reckon takes level, time and last write from a state that is new here.
@@ -177,7 +179,7 @@ func (r *replica) changes() <-chan struct{} {
 // publish stores what others may know of the group.
 func (r *replica) publish(g *group) {
 	v := &groupView{lead: g.lead, leadBox: g.leaderBox(), leads: g.leads(), asleep: g.asleep, term: g.term, leaderLost: g.leaderLost}
-	v.parted = g.standing == parted
+	v.parted, v.moved = g.standing == parted, g.moved
 	v.applied, _ = r.State.Applied()
 	v.last, _ = r.Log.LastIndex()
 	if v.leads {

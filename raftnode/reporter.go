@@ -19,6 +19,7 @@ type reporter struct {
 	spaces   *spaces
 	branches *branches
 	upkeep   *upkeep
+	told     toldShards
 }
 
 // serviceStatus is the service by which boxes tell each other how their shards are.
@@ -160,12 +161,11 @@ func (rp *reporter) CircleStatus(ctx context.Context) ([]Status, error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, b := range own.Boxes {
-		if !b.Alive {
+		if !b.Alive || rp.peers.Overdue(b.Box) {
 			continue
 		}
 		wg.Go(func() {
-			var st Status
-			if rp.line.Call(ctx, b.Box, serviceStatus, struct{}{}, &st) == nil && st.Box == b.Box {
+			if st, err := rp.statusOf(ctx, b.Box); err == nil && st.Box == b.Box {
 				mu.Lock()
 				defer mu.Unlock()
 				list = append(list, st)
@@ -175,12 +175,4 @@ func (rp *reporter) CircleStatus(ctx context.Context) ([]Status, error) {
 	wg.Wait()
 	slices.SortFunc(list[1:], func(a, b Status) int { return cmp.Compare(a.Box, b.Box) })
 	return list, nil
-}
-
-func (rp *reporter) serve(ctx context.Context, from ident.BoxID, _ struct{}) (Status, error) {
-	st, err := rp.Status(ctx)
-	if rp.circle.levelOf(from) < 2 {
-		st.withoutRoom()
-	}
-	return st, err
 }

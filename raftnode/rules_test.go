@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -173,11 +174,18 @@ func TestAnIdleCircleSendsOnlyBeats(t *testing.T) {
 		after := c.Mesh.Traffic(a, b)
 		frames, bytes := after.Frames-before.Frames, after.FrameBytes-before.FrameBytes
 		t.Logf("%d shards, %d minutes: %d frames, %d bytes from one box to another", shards, minutes, frames, bytes)
-		if frames > minutes*60+2 || bytes > frames*100 {
-			t.Errorf("%d frames of %d bytes in %d minutes, want one beat a second", frames, bytes, minutes)
+		if frames > minutes*62+2 || bytes > frames*10 { // two beats in a minute go whole, each with a sign
+			t.Errorf("%d frames of %d bytes in %d minutes, want one brief beat a second", frames, bytes, minutes)
 		}
 		if streams := after.Streams - before.Streams; streams > 0 {
 			t.Errorf("%d streams, want none", streams)
+		}
+		first, err := c.Box("b").Node.CircleStatus(ctx)
+		before = c.Mesh.Traffic(a, b)
+		again, err2 := c.Box("b").Node.CircleStatus(ctx)
+		allWell(t, err, err2)
+		if bytes := c.Mesh.Traffic(a, b).StreamBytes - before.StreamBytes; bytes > 500 || len(again) != 3 || !reflect.DeepEqual(again[1].Shards, first[1].Shards) {
+			t.Errorf("asked again how it is, a box sends %d bytes and says %+v", bytes, again)
 		}
 	})
 }

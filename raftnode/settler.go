@@ -95,16 +95,24 @@ func (s *settler) settle(ctx context.Context, shard ident.ShardID, key string, e
 			return entry.Result{}, s.whyNot(shard, err)
 		}
 		s.log.Debug("settle again", "shard", shard, "err", err)
+		if errors.Is(err, errMoved) {
+			wait = retryMin
+			continue
+		}
+		var moved <-chan struct{}
 		if rep := s.replicas.get(shard); rep != nil {
 			rep.wake() // the leader it knows may be gone
+			moved = rep.leaderMoves()
 		}
 		select {
 		case res := <-here:
 			return res, nil
 		case <-ctx.Done():
+		case <-moved:
+			wait = retryMin
 		case <-time.After(wait):
+			wait = min(2*wait, retryMax)
 		}
-		wait = min(2*wait, retryMax)
 	}
 }
 
@@ -127,6 +135,7 @@ func (s *settler) attempt(ctx context.Context, shard ident.ShardID, key string, 
 	if err != nil {
 		return entry.Result{}, err
 	}
+	moved := s.whenMoved(shard, leader)
 	there := make(chan settleReply, 1)
 	failed := make(chan error, 1)
 	if leader == s.cfg.Box {
@@ -146,7 +155,9 @@ func (s *settler) attempt(ctx context.Context, shard ident.ShardID, key string, 
 			if !holds || answered.again() {
 				return answered.result(key), nil
 			}
-			lagging = time.After(lagFor)
+			lagging, moved = time.After(lagFor), nil
+		case <-moved:
+			return entry.Result{}, errMoved
 		case <-lagging: // committed, and the replica here is behind
 			return answered.result(key), nil
 		case err := <-failed:

@@ -2,6 +2,8 @@ package raftnode
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/recovery"
@@ -19,7 +21,7 @@ func (s *settler) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxI
 			return s.ownLeader(ctx, rep)
 		}
 	}
-	if box := s.hintLeader(shard); box != "" && box != s.cfg.Box { // the replica here cannot lead
+	if box := s.hintLeader(shard); box != "" && box != s.cfg.Box && !s.peers.Overdue(box) { // the replica here cannot lead
 		return box, nil
 	}
 	holders := s.circle.holders(shard)
@@ -32,8 +34,30 @@ func (s *settler) leaderOf(ctx context.Context, shard ident.ShardID) (ident.BoxI
 		}
 		return "", ErrApart
 	}
-	next := holders[s.turn.Add(1)%uint64(len(holders))]
-	return next, nil
+	if inTime := slices.DeleteFunc(slices.Clone(holders), s.peers.Overdue); len(inTime) > 0 {
+		holders = inTime
+	}
+	return holders[s.turn.Add(1)%uint64(len(holders))], nil
+}
+
+// errMoved says that an answer is not worth waiting for: another box is to be asked.
+var errMoved = errors.New("the shard has lost its leader")
+
+// whenMoved returns a channel that is closed when the replica here has news of who leads; without one, when the box that
+// was asked becomes overdue.
+func (s *settler) whenMoved(shard ident.ShardID, asked ident.BoxID) <-chan struct{} {
+	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
+		return rep.leaderMoves()
+	}
+	return s.peers.WhenOverdue(asked)
+}
+
+// leaderMoves returns a channel that is closed when the replica has another leader, or none.
+func (r *replica) leaderMoves() <-chan struct{} {
+	if v := r.seen.Load(); v != nil {
+		return v.moved
+	}
+	return nil
 }
 
 // ownLeader waits for the replica here to know a leader that is in reach.

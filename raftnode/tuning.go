@@ -7,7 +7,7 @@ import (
 )
 
 // Raft's timers, in ticks of Config.Tick (250 ms): a heartbeat every 0.5 s, an
-// election after 4–8 s without one, which is longer than a card's stall.
+// election after 4–8 s without one. That is for what beats do not show: a box that is overdue is replaced at once.
 const (
 	heartbeatTicks = 2
 	electionTicks  = 16
@@ -20,6 +20,14 @@ const (
 	beatMissing = peer.AwayAfter
 	apartAfter  = 4 * time.Second // no quorum for so long: the shard is apart
 	countsEvery = time.Minute     // what other boxes told of their logs is written so often, if it changed
+)
+
+// Signs of life.
+const (
+	signSlack  = 500 * time.Millisecond // a beat may be so late, and two round trips: a packet can be sent again twice
+	lateAtMost = time.Second            // and up to so much more, where it was late before
+	lateFades  = 64                     // ticks in which that fades to a third
+	hangsAfter = 6 * time.Second        // a log that answers nothing for so long hangs: others are to lead
 )
 
 // Housekeeping.

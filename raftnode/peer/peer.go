@@ -32,6 +32,7 @@ type List struct {
 	houses   map[ident.BoxID]ident.HouseID
 	last     map[ident.BoxID]beat
 	distance map[ident.BoxID]time.Duration // round trip of the last beat, while the box is there
+	due      map[ident.BoxID]due
 }
 
 // beat is when a box was heard, by the clock here and by its own.
@@ -42,6 +43,7 @@ func NewList(self ident.BoxID, now func() time.Time) *List {
 	return &List{
 		self: self, now: now, begun: now(),
 		active: map[ident.BoxID]bool{}, last: map[ident.BoxID]beat{}, distance: map[ident.BoxID]time.Duration{},
+		due: map[ident.BoxID]due{},
 	}
 }
 
@@ -135,12 +137,12 @@ func (l *List) MayBeThere(box ident.BoxID) bool {
 	return l.There(box) || l.now().Sub(l.begun) < AwayAfter
 }
 
-// Nearest orders boxes by the round trip of their last beat, those without one last.
+// Nearest orders boxes by the round trip of their last beat, those without one, or overdue, last.
 func (l *List) Nearest(boxes []ident.BoxID) []ident.BoxID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	far := func(b ident.BoxID) time.Duration {
-		if d, ok := l.distance[b]; ok {
+		if d, ok := l.distance[b]; ok && !l.due[b].over {
 			return d
 		}
 		return time.Hour
@@ -149,11 +151,16 @@ func (l *List) Nearest(boxes []ident.BoxID) []ident.BoxID {
 }
 
 // Clocks returns what the clocks of those show now that were heard within a day.
-func (l *List) Clocks() (shown []time.Time) {
+func (l *List) Clocks() []time.Time { return l.clocks(clockCounts) }
+
+// ClocksThere is Clocks for those that are there.
+func (l *List) ClocksThere() []time.Time { return l.clocks(AwayAfter) }
+
+func (l *List) clocks(heardWithin time.Duration) (shown []time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, b := range l.last {
-		if ran := l.now().Sub(b.heard); ran < clockCounts {
+		if ran := l.now().Sub(b.heard); ran < heardWithin {
 			shown = append(shown, b.sent.Add(ran))
 		}
 	}

@@ -163,7 +163,7 @@ func (s *script) load(ctx context.Context, l line) error {
 
 // loadEnd ends a load, or waits until it has written what it was to. In how many houses
 // its files were kept is not said of one that some of the houses may miss for seconds:
-// an election takes four to eight, and now and then twice that.
+// an election by raft's timers takes four to eight, and now and then twice that.
 func (s *script) loadEnd(_ context.Context, l line) error {
 	ld := s.loads[l.arg(0)]
 	if ld.count == 0 {

@@ -248,6 +248,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 // Sync makes content and size durable. Under LyingSync it does nothing.
 func (f *file) Sync() error {
 	d := f.disk
+	d.awaitStall()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := f.ready("sync", false); err != nil {

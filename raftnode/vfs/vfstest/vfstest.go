@@ -50,6 +50,7 @@ type Disk struct {
 	stats    Stats
 	garbage  bool
 	lying    bool
+	stall    chan struct{} // syncs of files wait until it is closed; nil: they do not
 }
 
 var _ vfs.FS = (*Disk)(nil)
@@ -110,6 +111,24 @@ func (d *Disk) Garbage(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.garbage = 
 
 // LyingSync lets Sync and SyncDir return nil without making anything durable.
 func (d *Disk) LyingSync(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.lying = on }
+
+// Stall has every sync of a file wait until goOn is called.
+func (d *Disk) Stall() (goOn func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	over := make(chan struct{})
+	d.stall = over
+	return func() { close(over) }
+}
+
+func (d *Disk) awaitStall() {
+	d.mu.Lock()
+	over := d.stall
+	d.mu.Unlock()
+	if over != nil {
+		<-over
+	}
+}
 
 // Cut cuts the power now, until Restart or Resume.
 func (d *Disk) Cut() { d.mu.Lock(); defer d.mu.Unlock(); d.powerGoes() }

@@ -1,0 +1,186 @@
+package raftnode_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/transport"
+)
+
+// farApart is houses at a round trip of 100 ms, on lines whose streams do not notice that the other end is gone.
+type farApart struct {
+	*testing.T
+	ctx   context.Context
+	c     *raftnodetest.Circle
+	space ident.ShardID
+	files int
+}
+
+func inFarHouses(t *testing.T, houses, copies int, test func(*farApart)) {
+	inCircle(t, []string{"a", "b", "c", "d", "e"}[:houses], func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		space, err := c.Box("a").NewSpaceOf(ctx, "files", copies)
+		allWell(t, err)
+		waitVoters(t, ctx, c, space, copies)
+		c.Mesh.SetLinks(transport.Link{Latency: 50 * time.Millisecond})
+		c.Mesh.SetNotice(time.Minute)
+		time.Sleep(5 * time.Second)
+		test(&farApart{T: t, ctx: ctx, c: c, space: space})
+	})
+}
+
+// parts returns the box that leads the space, and the others.
+func (f *farApart) parts() (leader *raftnodetest.Box, others []*raftnodetest.Box) {
+	leader = leaderOf(f.T, f.ctx, f.c, f.space)
+	return leader, slices.DeleteFunc(f.c.All(), func(b *raftnodetest.Box) bool { return b == leader })
+}
+
+// put writes a new file, which must be kept in more than one house, and returns how long that took.
+func (f *farApart) put(at *raftnodetest.Box, size int) time.Duration {
+	f.Helper()
+	f.files++
+	began := time.Now()
+	if kept := mustPut(f.T, f.ctx, at, f.space, fmt.Sprint("file ", f.files), noise(byte(f.files), size)); kept < 2 {
+		f.Errorf("file %d is kept in one house, after %v", f.files, time.Since(began))
+	}
+	return time.Since(began)
+}
+
+// terms returns that of the space and that of the circle's shard.
+func (f *farApart) terms(at *raftnodetest.Box) [2]uint64 {
+	return [2]uint64{shardAt(f.T, f.ctx, at, f.space).Term, shardAt(f.T, f.ctx, at, ident.CircleShard).Term}
+}
+
+// Rule: when the leader's house falls silent, a write at any other is kept in two houses within 2.5 s as a rule, and always within 4.
+func TestASilentLeaderIsSoonReplaced(t *testing.T) {
+	for _, tc := range []struct {
+		name                 string
+		houses, copies, size int
+		asleep               bool
+	}{
+		{"awake", 3, 3, 100, false},
+		{"asleep", 3, 3, 100, true},
+		{"with chunks", 3, 3, 100_000, false},
+		{"five voters", 5, 5, 100, true},
+		{"at a box without a replica", 4, 3, 100, true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			inFarHouses(t, tc.houses, tc.copies, func(f *farApart) {
+				var took []time.Duration
+				for round := range 5 {
+					leader, others := f.parts()
+					at := others[round%len(others)]
+					if i := slices.IndexFunc(others, func(b *raftnodetest.Box) bool { return shardAt(f.T, f.ctx, b, f.space).Replica == 0 }); i >= 0 {
+						at = others[i]
+					}
+					if f.put(leader, tc.size); tc.asleep {
+						time.Sleep(5*time.Second + time.Duration(round)*210*time.Millisecond)
+					}
+					if got := shardAt(f.T, f.ctx, leader, f.space).Asleep; got != tc.asleep {
+						f.Fatalf("asleep: %v", got)
+					}
+					f.c.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+					took = append(took, f.put(at, tc.size))
+					time.Sleep(3 * time.Second)
+					f.c.Mesh.Heal()
+					time.Sleep(4 * time.Second)
+				}
+				slices.Sort(took)
+				if f.Log(took); took[len(took)/2] > 2500*time.Millisecond || took[len(took)-1] > 4*time.Second {
+					f.Error("too slow")
+				}
+			})
+		})
+	}
+}
+
+// Rule: nor do a barrier, or the question how all boxes are, wait for a house that is silent.
+func TestNobodyWaitsLongForASilentHouse(t *testing.T) {
+	inFarHouses(t, 3, 3, func(f *farApart) {
+		leader, others := f.parts()
+		f.c.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+		began := time.Now()
+		if err := others[0].Node.Space(f.space).Barrier(f.ctx); err != nil || time.Since(began) > 2500*time.Millisecond {
+			f.Errorf("a barrier after %v: %v", time.Since(began), err)
+		}
+		began = time.Now()
+		if list, err := others[0].Node.CircleStatus(f.ctx); err != nil || len(list) != 2 || time.Since(began) > 500*time.Millisecond {
+			f.Errorf("%d boxes have answered after %v: %v", len(list), time.Since(began), err)
+		}
+	})
+}
+
+// Rule: a card that stalls for three seconds causes no election, whoever waits for it: the log, the state, or the loop itself.
+func TestACardThatStallsCausesNoElection(t *testing.T) {
+	inFarHouses(t, 3, 3, func(f *farApart) {
+		leader, others := f.parts()
+		before := f.terms(leader)
+		for round := range 8 {
+			slow := []*raftnodetest.Box{leader, others[0]}[round%2]
+			if f.put(leader, 100); round%4 >= 2 {
+				time.Sleep(5 * time.Second) // it sleeps
+			}
+			time.Sleep(time.Duration(round) * 130 * time.Millisecond)
+			time.AfterFunc(3*time.Second, slow.Disk.Stall())
+			time.AfterFunc(3*time.Second, slow.Node.StallApply(f.space))
+			if round >= 4 {
+				slow.Node.Pause(3 * time.Second)
+			}
+			f.put(leader, 100)
+			time.Sleep(5 * time.Second)
+		}
+		if got := f.terms(leader); got != before {
+			f.Errorf("terms %v, were %v", got, before)
+		}
+	})
+}
+
+// Rule: a leader whose card hangs for good is replaced, though its box gives signs.
+func TestALeaderWhoseCardHangsIsReplaced(t *testing.T) {
+	for name, hang := range map[string]func(*raftnodetest.Box) (goOn func()){
+		"the log": func(b *raftnodetest.Box) func() { return b.Disk.Stall() },
+		"the loop": func(b *raftnodetest.Box) func() {
+			b.Node.Pause(20 * time.Second)
+			return func() { time.Sleep(20 * time.Second) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFarHouses(t, 3, 3, func(f *farApart) {
+				leader, others := f.parts()
+				defer hang(leader)()
+				began := time.Now()
+				f.put(others[0], 100)
+				time.Sleep(time.Until(began.Add(9 * time.Second)))
+				if got := shardAt(f.T, f.ctx, others[0], f.space).Leader; got == "" || got == leader.Key.BoxID() {
+					f.Errorf("%q leads", f.c.Named(got))
+				}
+			})
+		})
+	}
+}
+
+// Rule: a box that alone has lost the leader takes it from nobody else, and a line whose queue fills up loses it for nobody.
+func TestALeaderThatIsHeardStays(t *testing.T) {
+	inFarHouses(t, 3, 3, func(f *farApart) {
+		leader, others := f.parts()
+		before := f.terms(leader)[0]
+		f.c.Mesh.Cut(leader.Key.BoxID(), others[0].Key.BoxID())
+		time.Sleep(10 * time.Second)
+		f.c.Mesh.Heal()
+		time.Sleep(3 * time.Second)
+		for queue := time.Duration(0); queue <= 3*time.Second; queue += 100 * time.Millisecond {
+			for _, b := range others {
+				f.c.Mesh.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transport.Link{Latency: 50*time.Millisecond + queue})
+			}
+			time.Sleep(250 * time.Millisecond)
+		}
+		time.Sleep(10 * time.Second)
+		if got := f.terms(leader)[0]; got != before {
+			f.Errorf("term %d, was %d", got, before)
+		}
+	})
+}
