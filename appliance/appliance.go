@@ -364,7 +364,7 @@ func (a *Appliance) openPeople() (err error) {
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{
-		Box: a.id, Node: a.node, Free: a.node.Free, Rooms: a.node, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
+		Box: a.id, Node: a.node, Own: a.node.Status, Free: a.node.Free, Rooms: a.node, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
 		Outside: a.host.Outside, Outlook: a.host.Outlook, Reach: a.host.ReachOf,
 		Disk:         func() (status.Disk, error) { return status.DiskOf(a.cfg.Dir) },

@@ -31,7 +31,7 @@ func (a *Appliance) followClocks(ctx context.Context) error {
 	f.Follow(nil) // a first look, which sets nothing
 	for {
 		news, wait := a.node.News(), c.Every
-		heard, err := a.setClock(ctx, f)
+		heard, err := a.setClock(f)
 		if err != nil && ctx.Err() == nil {
 			a.log.Debug("clocks of friends", "err", err)
 		}
@@ -53,20 +53,11 @@ func (a *Appliance) followClocks(ctx context.Context) error {
 const hurry = 5 * time.Second
 
 // setClock reports whether it has heard of any friend's clock.
-func (a *Appliance) setClock(ctx context.Context, f *clock.Follower) (heard bool, err error) {
+func (a *Appliance) setClock(f *clock.Follower) (heard bool, err error) {
 	if !a.circle.Claimed() {
 		return false, nil
 	}
-	boxes, err := a.node.CircleStatus(ctx)
-	if err != nil {
-		return false, err
-	}
-	var friends []time.Time
-	for _, b := range boxes {
-		if b.Box != a.key.BoxID() && b.Time > 0 {
-			friends = append(friends, time.UnixMilli(b.Time))
-		}
-	}
+	friends := a.node.Clocks()
 	if behind, err := f.Follow(friends); !behind || err != nil {
 		return len(friends) > 0, err
 	}

@@ -90,7 +90,7 @@ func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
 	box.Start = api.StartOf(w, a.start.State())
 	var report status.Report
 	if box.Claimed && !a.tooOld {
-		report, _ = a.watch.Report(words.With(ctx, w)) // without one there is no sentence
+		report, _ = a.watch.Glance(words.With(ctx, w)) // without one there is no sentence
 	}
 	link := pageAddress(box.Pages, a.addrs())
 	s := panel.Screen{

@@ -42,12 +42,12 @@ func (a Alarm) Concerns(login string, keeper bool) bool {
 // Sight is what a box has seen at one moment.
 type Sight struct{ f Facts }
 
-// Sight returns what the box saw last, if that is not older than fresh; else it asks all boxes in reach.
+// Sight returns what the box saw last, if that is not older than fresh; else it looks again.
 func (w *Watch) Sight(ctx context.Context, fresh time.Duration) (Sight, error) {
 	if f := w.recorded.Load(); f != nil && w.cfg.Now().Sub(f.Now).Abs() < fresh {
 		return Sight{*f}, nil
 	}
-	f, err := w.facts(ctx)
+	f, err := w.facts(ctx, min(10*fresh, answersHold))
 	return Sight{f}, err
 }
 

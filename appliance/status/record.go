@@ -44,7 +44,7 @@ func (w *Watch) Run(ctx context.Context) error {
 }
 
 func (w *Watch) record(ctx context.Context) error {
-	f, err := w.facts(ctx)
+	f, err := w.facts(ctx, answersHold)
 	if err != nil {
 		return err
 	}

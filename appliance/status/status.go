@@ -37,6 +37,8 @@ var _ Node = (*raftnode.Node)(nil)
 type Config struct {
 	Box  ident.BoxID
 	Node Node
+	// Own tells how this box is, without asking others; nil: they are asked at every look. (*raftnode.Node).Status fits.
+	Own func(context.Context) (raftnode.Status, error)
 	// Links tells how this box reaches the others; nil: by its beats alone. (*p2p.Host).Links fits.
 	Links func() []p2p.Link
 	// Stirred is closed when anything happens at the node; nil: that may be at any time. (*raftnode.Node).Stirred fits.
@@ -102,6 +104,7 @@ type Watch struct {
 	told map[*words.Words]Report // of last, in the languages that were asked for
 
 	recorded atomic.Pointer[Facts] // what the recorder saw last
+	answers  atomic.Pointer[answers]
 
 	pastMu sync.Mutex // guards what follows
 	past   Past
@@ -148,7 +151,7 @@ func (w *Watch) Report(ctx context.Context) (Report, error) {
 	defer w.mu.Unlock()
 	changes := w.changes()
 	if now := w.cfg.Now(); w.at.IsZero() || changes != w.seen || now.Sub(w.at).Abs() >= w.cfg.Fresh {
-		f, err := w.facts(ctx)
+		f, err := w.facts(ctx, 0)
 		if err != nil {
 			return Report{}, err
 		}
@@ -184,7 +187,8 @@ func (w *Watch) changes() (sum string) {
 	return sum
 }
 
-func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
+// facts gathers them. What other boxes said less than so long ago will do, while nothing happens.
+func (w *Watch) facts(ctx context.Context, holds time.Duration) (f Facts, err error) {
 	f = Facts{Started: w.started, Self: w.cfg.Box, Outside: true}
 	err = w.cfg.Node.Directory(func(v directory.View) (err error) {
 		f.Circle, err = ReadCircle(v)
@@ -193,7 +197,8 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 	if err != nil {
 		return f, err
 	}
-	if f.Boxes, err = w.cfg.Node.CircleStatus(ctx); err != nil {
+	var asked bool
+	if f.Boxes, asked, err = w.boxes(ctx, holds); err != nil {
 		return f, fmt.Errorf("ask the boxes: %w", err)
 	}
 	if w.cfg.Free != nil && slices.ContainsFunc(f.Boxes, wantsRoom) {
@@ -252,7 +257,7 @@ func (w *Watch) facts(ctx context.Context) (f Facts, err error) {
 			w.cfg.Logger.Warn("room of the disk is not known", "err", err)
 		}
 	}
-	f.Past = w.remember(f)
+	f.Past = w.remember(f, asked)
 	return f, nil
 }
 
@@ -262,11 +267,13 @@ const (
 	newsEvery = time.Minute
 )
 
-// remember takes what was seen into the past, and stores it now and then.
-func (w *Watch) remember(f Facts) Past {
+// remember takes what was seen into the past, if the boxes were asked, and stores that now and then.
+func (w *Watch) remember(f Facts, asked bool) Past {
 	w.pastMu.Lock()
 	defer w.pastMu.Unlock()
-	w.past = w.past.after(f, newTally(f))
+	if asked {
+		w.past = w.past.after(f, newTally(f))
+	}
 	if ago := f.Now.Sub(w.keptAt).Abs(); ago >= keepEvery || ago >= newsEvery && w.past.news(w.kept) {
 		w.keep(f.Now)
 	}
