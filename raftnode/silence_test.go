@@ -12,7 +12,7 @@ import (
 	"redhen/raftnode/transport"
 )
 
-// farApart is houses at a round trip of 100 ms, on lines whose streams do not notice that the other end is gone.
+// farApart is houses at a round trip of 100 ms, on lines whose streams notice as late as real ones that the other end is gone.
 type farApart struct {
 	*testing.T
 	ctx   context.Context
@@ -27,7 +27,7 @@ func inFarHouses(t *testing.T, houses, copies int, test func(*farApart)) {
 		allWell(t, err)
 		waitVoters(t, ctx, c, space, copies)
 		c.Mesh.SetLinks(transport.Link{Latency: 50 * time.Millisecond})
-		c.Mesh.SetNotice(time.Minute)
+		c.Mesh.SetNotice(4250 * time.Millisecond)
 		time.Sleep(5 * time.Second)
 		test(&farApart{T: t, ctx: ctx, c: c, space: space})
 	})
