@@ -158,7 +158,7 @@ func (c *carrier) fit(box ident.BoxID) bool {
 	if to.pushes > 0 && c.quickest > 0 && time.Since(to.since) > max(slowTimes*c.quickest, slowAfter) {
 		to.shunned, to.since, to.bytes, c.quickest = time.Now().Add(shunFor), time.Now(), 0, 0
 	}
-	return !time.Now().Before(to.shunned) && c.peers.There(box)
+	return !time.Now().Before(to.shunned) && c.peers.There(box) && !c.peers.Overdue(box)
 }
 
 // order puts first the boxes that are fit, and of them those that are being sent something.

@@ -98,6 +98,21 @@ func TestASilentLeaderIsSoonReplaced(t *testing.T) {
 	}
 }
 
+// Rule: a large file, which goes to one other house first, does not wait for one that is silent.
+func TestALargeFileGoesPastASilentHouse(t *testing.T) {
+	for i := range 2 { // one of them is the nearer
+		inFarHouses(t, 3, 3, func(f *farApart) {
+			leader, others := f.parts()
+			f.c.Mesh.Partition([]ident.BoxID{others[i].Key.BoxID()})
+			if took := f.put(leader, 5<<20); took > 3*time.Second {
+				f.Errorf("it took %v", took)
+			} else {
+				f.Log(took)
+			}
+		})
+	}
+}
+
 // Rule: nor do a barrier, or the question how all boxes are, wait for a house that is silent.
 func TestNobodyWaitsLongForASilentHouse(t *testing.T) {
 	inFarHouses(t, 3, 3, func(f *farApart) {
