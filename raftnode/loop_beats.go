@@ -153,9 +153,6 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 		b.loop.heedCounts(from)
 	}
 	b.peers.Hear(from, time.Unix(0, beat.Sent), p.rtt)
-	if meter, ok := b.cfg.Net.(rttMeter); ok && p.rtt > 0 {
-		meter.SetRTT(from, p.rtt)
-	}
 }
 
 // digest sums up the sleeping shards that leader leads and other shares, with
@@ -198,9 +195,4 @@ func (l *loop) wakeLedBy(box ident.BoxID) {
 			l.post(box, func(f *frame) { f.Wake = append(f.Wake, wakeCall{shard}) }, 16)
 		}
 	}
-}
-
-// rttMeter is a network that paces bulk by the round trips of beats.
-type rttMeter interface {
-	SetRTT(box ident.BoxID, rtt time.Duration)
 }
