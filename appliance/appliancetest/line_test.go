@@ -20,7 +20,7 @@ import (
 	"redhen/raftnode/chunk"
 )
 
-var lineMiB = flag.Int("line-mib", 24, "how much crosses the lines in the tests of large files; the README's figures are for 200")
+var lineMiB = flag.Int("line-mib", 24, "how much crosses the lines in the tests of large files")
 
 const (
 	lineTrip = 100 * time.Millisecond
