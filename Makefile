@@ -11,7 +11,7 @@ SHELL   := /bin/bash
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build deb setup demo test check unit raced sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e figures bench fuzz image pins release smoke browsers test-vm night clean
+.PHONY: all build deb setup demo test check unit raced sim torture mutants powercuts clients apps phone name day damage clocks nat fire levels million e2e bench fuzz image pins release smoke browsers test-vm night clean
 
 all: build
 
@@ -156,15 +156,17 @@ bring: ## 2,000 HEIC are brought into a box, which must stay below 512 MB; print
 million: ## a state of the first release with 1,000,000 files opens and switches; prints how long that takes
 	$(GO) test -count=1 -timeout 20m -v -run '^TestALargeStateSwitches$$' ./cmd/redhen/levels/ -files 1000000 | grep -vE '^=== '
 
-figures: build ## real boxes on a simulated line, beside floors and peers: name value unit floor; ONLY=Large runs one row; needs root
-	@.ci/setup bench >&2
-	@$(GO) test -c -o $(OUT)/bench.test ./cmd/redhen/bench
-	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 20m | grep --line-buffered -v '^PASS$$'
-
-bench: ## figures, one per line: name value unit; with BEFORE=COMMIT both versions by turns, and what is slower fails; PKGS=./x/... narrows it
+# Figures, one a line. Those of real boxes need root; without it, and with PKGS=./x/..., they are the benchmarks of packages.
+bench: ## real boxes on a simulated line: name value unit floor; ONLY=Large is one row; BEFORE=COMMIT runs packages' benchmarks by turns, and what is slower fails
 ifdef BEFORE
 	@GO=$(GO) .ci/bench $(OUT)/bench "$(BEFORE)" $(PKGS)
+else ifeq ($(origin PKGS) $(shell id -u),file 0)
+	@.ci/setup bench >&2
+	@$(MAKE) -s build
+	@$(GO) test -c -o $(OUT)/bench.test ./cmd/redhen/bench
+	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 20m | sed -u '/^PASS$$/d'
 else
+	@[ "$(origin PKGS)" != file ] || echo "bench: real boxes on a line need root; these are the benchmarks of packages" >&2
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'
 endif
 
