@@ -27,7 +27,7 @@ const (
 	lateness  = 5 * time.Millisecond // of a timer, which is made up for
 	wayFor    = time.Minute          // the shortest way counts for this period and the next: routes change, clocks drift
 	leastRest = 2 * time.Millisecond // between two markers
-	lastWaits = 8                    // a round trip's, of which the least is believed: a busy machine makes markers late, too
+	lastWaits = 3                    // of which the least is believed: a busy machine makes a marker late, too
 )
 
 // sight is whether markers tell a pacer anything.
@@ -195,7 +195,7 @@ func (p *pacer) fitting(m marker) float64 {
 	growth := 1 + (queueFor-slices.Min(p.waits)).Seconds()/max(p.trip, queueFor).Seconds()
 	fits := min(m.window, float64(m.underWay))*growth + leastPiece // the piece more has those that share a line come to equal parts
 	switch {
-	case slices.Max(p.waits[max(0, len(p.waits)-3):]) < queueNone:
+	case slices.Max(p.waits) < queueNone:
 		return max(p.window, fits, min(m.window*searching, 2*float64(m.underWay)))
 	case growth > 1:
 		return max(p.window, fits)
