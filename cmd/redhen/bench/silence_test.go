@@ -13,6 +13,7 @@ import (
 const (
 	silences    = 5               // for each figure
 	fallsAsleep = 8 * time.Second // without a write
+	staysSilent = 5 * time.Second // at least: after a shorter gap friends take a line for unsteady, and are more patient for a while
 )
 
 // TestWrite: a small write, at the house that leads and at another.
@@ -64,6 +65,7 @@ func (c circle) silence(t *testing.T, login string, rest time.Duration) time.Dur
 	c.Silence(leader.public, true)
 	d := p.at(c.other(leader, 1+rand.N(2)))
 	waited := took(func() { soon(t, func() error { return d.putKept("next", noise(100)) }) })
+	time.Sleep(staysSilent - waited)
 	c.Silence(leader.public, false)
 	c.settle(t)
 	return waited
