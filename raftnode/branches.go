@@ -238,7 +238,9 @@ func (bs *branches) needed(ctx context.Context, tell func(chunk.Hash)) error {
 		if b.shard == ident.CircleShard {
 			continue
 		}
-		if err := bs.contents.walkState(ctx, b.state, tell); err != nil && !errors.Is(err, kv.ErrClosed) { // it is home by now
+		err := bs.contents.walkState(ctx, b.state, tell)
+		home := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a stop ends a walk, too
+		if err != nil && !home {
 			return err
 		}
 	}

@@ -1,0 +1,26 @@
+package raftnode
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/kv"
+)
+
+// Rule: a branch whose walk a stop has ended is not taken for one that needs nothing.
+func TestABranchThatWasNotReadKeepsAllChunks(t *testing.T) {
+	state, err := kv.Open(filepath.Join(t.TempDir(), "branch"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := state.Close(); err != nil {
+		t.Fatal(err)
+	}
+	bs := &branches{base: &base{contents: &contents{}}, list: []*branch{{shard: ident.CircleShard + 1, state: state}}}
+	if err := bs.needed(t.Context(), func(chunk.Hash) {}); !errors.Is(err, kv.ErrClosed) {
+		t.Errorf("got %v, want ErrClosed", err)
+	}
+}
