@@ -113,6 +113,7 @@ func FuzzServe(f *testing.F) {
 	f.Add(uint8(1), frames(announcement{Hash: h, Size: 4}, []byte("bad!")))
 	f.Add(uint8(2), frames(question{Hashes: []chunk.Hash{h}}, question{Hashes: []chunk.Hash{{}}}))
 	f.Add(uint8(3), frames(fileQuestion{Name: "nest", From: 2}))
+	f.Add(uint8(4), frames(question{Hashes: []chunk.Hash{h}, Lease: 1000}, announcement{Hash: h, Size: 4}, body))
 	path := f.TempDir() + "/none"
 	f.Fuzz(func(t *testing.T, service uint8, in []byte) {
 		store := newMemory([]byte("hen"))
@@ -123,7 +124,7 @@ func FuzzServe(f *testing.F) {
 		x.Offer("nest", path)
 		s := &scripted{in: bytes.NewReader(in)}
 		fl := newFlow(t.Context(), s, time.Minute)
-		serve := []func(context.Context, ident.BoxID, *flow) error{x.serveHave, x.servePut, x.serveGet, x.serveFile}[service%4]
+		serve := []func(context.Context, ident.BoxID, *flow) error{x.serveHave, x.servePut, x.serveGet, x.serveFile, x.serveRound}[service%5]
 		fl.close(serve(t.Context(), annas, fl))
 		if len(x.slots) != 0 {
 			t.Error("a slot was not given back")
@@ -168,6 +169,32 @@ func FuzzAnswers(f *testing.F) {
 		p.room <- struct{}{}
 		if err := p.listen(1); err == nil && len(p.unconfirmed([]chunk.Hash{h})) != 0 {
 			t.Error("nil without a confirmation")
+		}
+	})
+}
+
+// FuzzRound answers a round with any bytes: it ends, and each errand has one result.
+func FuzzRound(f *testing.F) {
+	fresh, copied := chunk.Sum([]byte("eggs")), chunk.Sum([]byte("hen"))
+	f.Add(frames(answer{Code: codeDone, Have: []bool{false, true}}, answer{Code: codeWaiting}, answer{Code: codeDone, Hash: fresh}))
+	f.Add(frames(answer{Code: codeDone, Have: []bool{true, false}}, answer{Code: codeDone, Hash: fresh}, answer{Code: codeFull, Hash: copied}))
+	f.Add(frames(answer{Code: codeDone, Have: []bool{true, true, true}}))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		var errands []*errand
+		for _, p := range []Parcel{{Hash: fresh, New: true}, {Hash: copied}, {Hash: copied}} {
+			errands = append(errands, &errand{Parcel: p, done: make(chan error, 2)})
+		}
+		fl := newFlow(t.Context(), &scripted{in: bytes.NewReader(in)}, time.Minute)
+		defer fl.close(nil)
+		r := newRound(errands)
+		r.end(r.make(t.Context(), fl, 0, func(ctxt, chunk.Hash) ([]byte, error) { return []byte("any"), nil }))
+		for i, e := range errands {
+			if len(e.done) != 1 {
+				t.Fatalf("errand %d has %d results", i, len(e.done))
+			}
+			if <-e.done == nil && !bytes.Contains(in, e.Hash[:]) && !bytes.Contains(in, wire.MustMarshal(true)) {
+				t.Errorf("errand %d is done without a word on its chunk", i)
+			}
 		}
 	})
 }
