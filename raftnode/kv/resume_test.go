@@ -231,6 +231,39 @@ func TestPagesAreCheckedWhenTheyAreRead(t *testing.T) {
 	}
 }
 
+// FuzzReader reads pages with any bytes in them. It may find damage, which verify then finds, too; it never panics.
+func FuzzReader(f *testing.F) {
+	s, _ := largeStore(f)
+	tx, _, err := s.pin()
+	must(f, err)
+	defer tx.Rollback()
+	w := way{f: readerOf(tx)}
+	w.down([]byte("k050"), false)
+	f.Add(uint8(0), uint16(8), []byte{leafPage})
+	f.Add(uint8(1), uint16(headSize+8), w.f.root.b[:8])
+	f.Add(uint8(w.f.leaves), uint16(10), bytes.Repeat([]byte{0xff}, 2*elemSize))
+	f.Fuzz(func(t *testing.T, level uint8, at uint16, change []byte) {
+		p, from := w.places[int(level)%(w.f.leaves+1)], int(at)%pageSize
+		where, was := p.id()*pageSize+uint64(from), bytes.Clone(p.b[from:pageSize])
+		overwrite(t, s.path, where, change[:min(len(change), len(was))]...)
+		defer overwrite(t, s.path, where, was...)
+		err := guardFaults(func() error {
+			r := readerOf(tx)
+			list(r, "k", "")
+			for range r.Back([]byte("k"), nil) {
+			}
+			r.beforeWrite([]byte("k050"), true, map[uint64]bool{})
+			return nil
+		})
+		if err == nil {
+			return
+		}
+		if _, whole := verify(s.file); !errors.Is(whole, ErrDamaged) {
+			t.Errorf("a reader finds %v, verify %v", err, whole)
+		}
+	})
+}
+
 // Rule: a flush does not make a rotten page look right, nor one that is merged with another.
 func TestRotIsNotWrittenAnew(t *testing.T) {
 	s, want := largeStore(t)
