@@ -10,7 +10,7 @@ import (
 
 const (
 	calmsDown = time.Minute
-	idleFor   = 2 * time.Minute
+	idleFor   = 5*time.Minute + 10*time.Second // in which every box asks its friends how they are
 )
 
 // idle is what the busiest house of a street uses while nobody does anything.
@@ -31,6 +31,7 @@ func TestIdle(t *testing.T) {
 	}
 	c.settle(t)
 	time.Sleep(calmsDown)
+	c.settle(t) // each has heard that the new spaces have come to rest
 	ours := c.watch(t, []process{c.boxes[0].process(), c.boxes[1].process(), c.boxes[2].process()})
 	theirs := e.watch(t, e.members)
 	time.Sleep(idleFor)
@@ -43,14 +44,15 @@ func TestIdle(t *testing.T) {
 // watch returns what tells the use from now until it is called. Each house has one of the programs.
 func (s street) watch(t *testing.T, programs []process) func() idle {
 	began := time.Now()
+	var most idle
 	busy, sent := map[process]time.Duration{}, map[[2]house]int64{}
 	for i, from := range s.houses {
-		busy[programs[i]] = programs[i].busy(t)
+		busy[programs[i]], most.memory = programs[i].busy(t), max(most.memory, programs[i].memory(t))
 		for _, to := range s.houses {
 			sent[[2]house{from, to}] = s.Sent(from.public, to.public)
 		}
 	}
-	return func() (most idle) {
+	return func() idle {
 		passed := time.Since(began).Seconds()
 		for p, before := range busy {
 			most.memory = max(most.memory, p.memory(t))

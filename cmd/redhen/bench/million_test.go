@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -17,7 +18,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-const million = 1_000_000
+const (
+	million = 1_000_000
+	nowhere = "ostrich" // in no name
+)
 
 // TestMillion: a box with 1,000,000 files in one space starts from a card of which nothing is in memory, is searched,
 // loses its power, and stops. The floor of starts and stops is the same box before it was filled.
@@ -44,6 +48,7 @@ func TestMillion(t *testing.T) {
 	must(t, raftnodetest.Fill(b.stateOfSpace(t), million))
 	debug.FreeOSMemory()
 	folder, name := raftnodetest.FilledName(million / 2)
+	floor := ms(lookThroughNames(t))
 	b.boot(t) // the box has never seen this state
 	soon(t, func() error { return d.has(folder + "/" + name) })
 	b.Stop()
@@ -52,11 +57,17 @@ func TestMillion(t *testing.T) {
 		figure("million_start"+after, spent.Seconds(), "s", fewStart.Seconds())
 		figure("million_start"+after+"_reads", read, "MB", fewRead)
 		if after == "" {
-			search(t, d, name)
+			figure("million_search_first_ever", ms(took(d.search(t, d.loggedIn(t), nowhere, ""))), "ms", floor)
+			soon(t, func() error { return b.hasOne("*" + statedir.DotNames) })
 			d.putMany(t, "more", 300, 100, d.put)
 			b.Kill()
 		}
 	}
+	browser := d.loggedIn(t)
+	figure("million_search_after_start", ms(took(d.search(t, browser, nowhere, ""))), "ms", floor)
+	figure("million_search_none", ms(usually(11, d.search(t, browser, nowhere, ""))), "ms", floor)
+	figure("million_search_one", ms(usually(11, d.search(t, browser, name, folder))), "ms", floor)
+	figure("million_search_many", ms(usually(11, d.search(t, browser, ".jpg", "folder 0"))), "ms", floor)
 	must(t, d.lists("more", 300))
 	must(t, d.put("last", noise(100)))
 	figure("million_stop", took(b.Stop).Seconds(), "s", fewStop.Seconds())
@@ -78,29 +89,36 @@ func (b *box) stateOfSpace(t *testing.T) string {
 	return ""
 }
 
-// search asks the page for one name, and for what no name has. The floor is a look through all names, side by side in memory.
-func search(t *testing.T, d door, name string) {
+// hasOne returns nil when a file of that pattern lies beside the states.
+func (b *box) hasOne(pattern string) error {
+	found, err := filepath.Glob(filepath.Join(b.Dir, statedir.Shards, pattern))
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("%s has no %s", b.name, pattern)
+	}
+	return err
+}
+
+// lookThroughNames is how long a search takes where all names stand side by side in memory.
+func lookThroughNames(t *testing.T) time.Duration {
 	var names []byte
 	for n := range million {
 		_, name := raftnodetest.FilledName(n)
 		names = append(names, name...)
 	}
-	floor := ms(usually(11, func() {
-		if bytes.Contains(names, []byte("ostrich")) {
+	return usually(11, func() {
+		if bytes.Contains(names, []byte(nowhere)) {
 			t.Fatal("a name has what none should have")
 		}
-	}))
-	browser := d.loggedIn(t)
-	ask := func(query string, hit bool) func() {
-		return func() {
-			var page strings.Builder
-			must(t, get(browser, fmt.Sprintf("%s?q=%s", d.page(""), url.QueryEscape(query)), &page))
-			if strings.Contains(page.String(), "folder 0500") != hit {
-				t.Fatalf("the search for %q: want a hit: %v\n%s", query, hit, page.String())
-			}
+	})
+}
+
+// search returns what asks the page, which must show a hit in that folder; without one, none.
+func (d door) search(t *testing.T, session *http.Client, query, folder string) func() {
+	return func() {
+		var page strings.Builder
+		must(t, get(session, d.page("")+"?q="+url.QueryEscape(query), &page))
+		if got := page.String(); !strings.Contains(got, folder) || folder == "" && strings.Contains(got, "folder 0") {
+			t.Fatalf("the search for %q: want hits in %q\n%s", query, folder, got)
 		}
 	}
-	figure("million_search_first", ms(took(ask("ostrich", false))), "ms", floor)
-	figure("million_search_none", ms(usually(11, ask("ostrich", false))), "ms", floor)
-	figure("million_search_one", ms(usually(11, ask(name, true))), "ms", floor)
 }

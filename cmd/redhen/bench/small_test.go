@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,46 @@ func (d door) putMany(t *testing.T, folder string, files int, size int64, put fu
 		all.Go(func() error { return put(fmt.Sprintf("%s/note %d.dat", folder, i), noise(size)) })
 	}
 	must(t, all.Wait())
+}
+
+// TestSmallInBundles: the same files in the page's requests, without a browser that needs the same processor.
+func TestSmallInBundles(t *testing.T) {
+	needs(t)
+	const bundle, atOnce = 100, 3 // as the page's script has it
+	c := threeHouses(t)
+	d := c.writer(t, c.boxes[0], "mia").at(c.boxes[0])
+	must(t, d.ask("MKCOL", "notes", io.Discard))
+	session := d.loggedIn(t)
+	var all errgroup.Group
+	all.SetLimit(atOnce)
+	spent := took(func() {
+		for from := 0; from < smallFiles; from += bundle {
+			all.Go(func() error { return d.postBundle(session, "notes", from, bundle) })
+		}
+		must(t, all.Wait())
+	})
+	must(t, d.lists("notes", smallFiles))
+	figure("small_in_bundles", perSecond(smallFiles, spent), "files/s", toTwoHouses(small))
+}
+
+// postBundle sends so many small files in one request; each must be answered as kept in two houses.
+func (d door) postBundle(session *http.Client, folder string, from, files int) error {
+	var members []string
+	for n := range files {
+		members = append(members, fmt.Sprintf(`{"n":%d,"path":"note %d.dat","size":%d}`, n, from+n, small))
+	}
+	body := io.MultiReader(strings.NewReader("["+strings.Join(members, ",")+"]\n"), noise(int64(files)*small))
+	req, err := http.NewRequest(http.MethodPost, fmt.Sprintf("%s/upload/%s/%s/?bundle=bundle%010d", d.base, d.login, folder, from), body)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Origin", d.base)
+	req.Header.Set("Content-Type", "application/octet-stream")
+	var answer strings.Builder
+	if _, err = fetch(session, req, &answer); err == nil && strings.Count(answer.String(), `"kept":2`) != files {
+		err = fmt.Errorf("not all of a bundle is kept: %.300s", answer.String())
+	}
+	return err
 }
 
 // TestSmallByPage: the same files, chosen on the page in Chromium, until it says that they are kept.
