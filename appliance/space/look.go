@@ -56,6 +56,12 @@ func (f *File) Look() (s Sight, err error) {
 	return s, nil
 }
 
+// Kind is that of Look, which for a text has much more to do.
+func (f *File) Kind() (kind.Kind, error) {
+	head, err := f.part(0, maxText+1)
+	return kind.Of(f.info.Name, head), err
+}
+
 // part returns up to n bytes from at on.
 func (f *File) part(at int64, n int) ([]byte, error) {
 	b := make([]byte, min(int64(n), max(f.info.Size-at, 0)))

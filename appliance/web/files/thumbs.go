@@ -65,8 +65,8 @@ func (q *request) icon(c kind.Class) ([]byte, error) {
 // which is final, else by its name.
 func classOf(file *space.File, never bool) (c kind.Class, final bool) {
 	if never {
-		if sight, err := file.Look(); err == nil {
-			return sight.Kind.Class, true
+		if is, err := file.Kind(); err == nil {
+			return is.Class, true
 		}
 	}
 	named, _ := kind.OfName(file.Info().Name)

@@ -139,9 +139,9 @@ func (z *zipping) file(ctx context.Context, info space.Info, into *parcel.Folder
 		return err
 	}
 	defer file.Close()
-	var sight space.Sight
+	var is kind.Kind
 	err = z.try(ctx, func() (err error) {
-		if sight, err = file.Look(); err != nil {
+		if is, err = file.Kind(); err != nil {
 			return err
 		}
 		return z.prove(file)
@@ -150,7 +150,7 @@ func (z *zipping) file(ctx context.Context, info space.Info, into *parcel.Folder
 		return err
 	}
 	var w io.Writer
-	w, z.broken = into.File(sight.Kind.Called(info.Name), moment(info).In(z.Now().Location()), sight.Kind.Class == kind.Text)
+	w, z.broken = into.File(is.Called(info.Name), moment(info).In(z.Now().Location()), is.Class == kind.Text)
 	for at := int64(0); z.broken == nil && len(z.head) > 0; {
 		if _, z.broken = w.Write(z.head); z.broken != nil {
 			break
