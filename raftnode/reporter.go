@@ -83,7 +83,7 @@ func (g *group) status() ShardStatus {
 	last, _ := g.rep.Log.LastIndex()
 	for _, id := range slices.Sorted(maps.Keys(g.mem.Boxes)) {
 		box := g.mem.Boxes[id]
-		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.IsVoter(id), Alive: g.loop.beats.alive(box)}
+		m := MemberStatus{Replica: id, Box: box, Voter: g.mem.IsVoter(id), Alive: g.loop.beats.inTime(box)}
 		if pr, ok := progress[uint64(id)]; ok && st.Leads {
 			m.Known, m.Owes = g.compared(id), g.loop.missesChunks(box, g.shard)
 			m.Behind = last - min(last, pr.Match)

@@ -85,6 +85,11 @@ func TestASilentLeaderIsSoonReplaced(t *testing.T) {
 					}
 					f.c.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
 					took = append(took, f.put(at, tc.size))
+					for _, m := range shardAt(f.T, f.ctx, at, f.space).Members {
+						if m.Box == leader.Key.BoxID() && m.Alive {
+							f.Errorf("the status has the silent box in reach: %+v", m)
+						}
+					}
 					time.Sleep(3 * time.Second)
 					f.c.Mesh.Heal()
 					time.Sleep(4 * time.Second)
