@@ -52,6 +52,8 @@ func TestEachFileOfABundleHasItsOutcome(t *testing.T) {
 	}
 	page, _ := b.post("/files/ada?do=uploaded", "id", "k")
 	has(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
+	page, _ = b.post("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
+	has(t, page, "104 files are here.", "One other was here already", "You stopped it")
 	fs, _ := w.Space(t.Context(), idOf("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
 	if len(top) != 5 {

@@ -220,8 +220,8 @@ func (b *timeoutBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// uploaded says what became of uploads in pieces, as of those in a form. Of very many, it is
-// told the names of some and the number of the others.
+// uploaded says what became of uploads in pieces, as of those in a form. Of very many, and after a start, the box
+// does not know all: it is told how many were sent, or how many more.
 func (p place) uploaded() error {
 	f, err := p.Form()
 	if err != nil {
@@ -233,8 +233,13 @@ func (p place) uploaded() error {
 			u.add(p, a)
 		}
 	}
-	if more, err := strconv.Atoi(f.Get("more")); err == nil && more > 0 && u.stored > 0 {
-		u.stored += more
+	more, _ := strconv.Atoi(f.Get("more")) // what is no number counts as none
+	sent, _ := strconv.Atoi(f.Get("sent"))
+	if u.stored > 0 {
+		u.stored += max(0, more, sent-u.stored-u.same)
+	}
+	if f.Get("stopped") != "" {
+		u.say(p.Say("upload.stopped"))
 	}
 	names, whys := p.R.Form["failed"], p.R.Form["why"]
 	for i, name := range names {

@@ -10,7 +10,7 @@ import (
 )
 
 // TestManySmallFiles: a folder of 2,000 small files and a large one arrives over a line that breaks, and
-// while people look at another page. Each is here once, and the page knows that all are new.
+// while people look at another page. Each is here once, and the page knows that all are new. Who stops is told so.
 func TestManySmallFiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make e2e sends many files")
@@ -53,4 +53,11 @@ func TestManySmallFiles(t *testing.T) {
 			t.Errorf("%s: %d bytes are not its own", name, len(got))
 		}
 	}
+	p.open(l.URL() + "/files/anna/Notes")
+	value[bool](p, `document.querySelector("#f-files").webkitdirectory = true`)
+	p.uploadsAt(512 << 10)
+	p.sends([]string{top})
+	p.sees("00 of 2001 are sent")
+	value[bool](p, `document.querySelector("button.stop").click(), true`)
+	p.sees("files are here.", "You stopped it, so the rest was not sent.")
 }

@@ -209,7 +209,8 @@ const report = async () => {
   let first = sent.length; // the box remembers the last ones
   for (let files = 0; first > 0 && sent.length - first < 1000 && files < 9000; ) files += sent[--first].members?.length ?? 1;
   sent.slice(first).forEach((item) => add("id", item.id));
-  if (first) add("more", filesOf(sent.slice(0, first)).filter((one) => one.state === "sent" && !one.empty).length);
+  add("sent", filesOf(items).filter((one) => one.state === "sent" && !one.empty).length);
+  if (filesOf(items).some((one) => one.state === "stopped")) add("stopped", "yes");
   const failed = filesOf(items).filter((one) => one.state === "failed");
   failed.slice(0, 50).forEach((item) => { add("failed", item.name); add("why", item.why); });
   if (failed.length > 50) add("unnamed", failed.length - 50);
