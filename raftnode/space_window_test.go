@@ -53,15 +53,15 @@ func TestManySmallFilesShareTheirRoundTrips(t *testing.T) {
 			}
 		}
 
-		// On a thin line beats wait behind what is sent: that is no more than at first, and what half a second adds.
+		// On a thin line beats wait behind what is sent. In three round trips it carries 15 writes at most, and each lets two more follow the first 32.
 		time.Sleep(time.Second)
 		c.Mesh.SetUpload(oak.Key.BoxID(), 100_000)
 		sent := func() int64 { return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).FrameBytes }
 		before := sent()
 		var early atomic.Int64
-		time.AfterFunc(time.Second, func() { early.Store(sent() - before) })
-		if _, alone := putMany(t, ctx, oak, space, 100, 2000, 100); alone > 0 || early.Load() > 75*2300 {
-			t.Errorf("%d in one house; %d bytes were handed to the line in its first second", alone, early.Load())
+		time.AfterFunc(3*trip, func() { early.Store(sent() - before) })
+		if _, alone := putMany(t, ctx, oak, space, 100, 2000, 100); alone > 0 || early.Load() > (32+2*15)*2300 {
+			t.Errorf("%d in one house; %d bytes were handed to the line at first", alone, early.Load())
 		}
 	})
 }
