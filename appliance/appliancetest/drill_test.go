@@ -71,6 +71,7 @@ func TestAHousePlaysDead(t *testing.T) {
 				t.Errorf("%s: %d rows in the diary", b.Name, n)
 			}
 		}
+		c.AwaitComplete(3, time.Minute)
 		_, _, err = runDrill(t, c.oak, "Hill Top", "ada")
 		if refused, ok := errors.AsType[*drill.RefusedError](err); !ok || refused.Box != "hill" {
 			t.Errorf("again at once: %v", err)

@@ -100,7 +100,7 @@ func used(s strangers) string {
 		s.T.Fatal(err)
 	}
 	s.AwaitComplete(2, 2*time.Minute)
-	time.Sleep(time.Minute) // links have settled
+	time.Sleep(3 * time.Minute) // links have settled, and the new copies are noted
 	return text
 }
 
