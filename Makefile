@@ -63,13 +63,13 @@ check: ## formatting, vet, staticcheck, tidy go.mod
 # Raced, a package has one processor: where two run timers of one synctest bubble at once, the detector of Go 1.26 dies
 # (golang/go#78156: they share one of its contexts; runtime/time.go, unlockAndRun). It finds races by what happens before what, so one is enough.
 CLIENTS := cmd/redhen/clients cmd/redhen/phone cmd/redhen/homes cmd/redhen/nat cmd/redhen/name cmd/redhen/levels
-WHOLE   := cmd/redhen $(addprefix appliance/,album link torch web/albums web/sites)
+WHOLE   := cmd/redhen images/bake raftnode/journal $(addprefix appliance/,album link torch web/albums web/sites)
 LONG    := ReadersSeeWhatWaits|ALineThatComesAndGoes|OnlyGarbageGoes|WhatWaitsIsNoGarbage|WhatAnOldCardPartedComesHome|AnIdleCircleSendsOnlyBeats
 LONG    := $(LONG)|NothingGoesMeanwhile|ComingHomeOutlivesAPowerCut
 # Tests of appliance that read the source, or ask one thing after the other.
 READING := NoAbsurdValueIsAFaultOfTheBox|LayersGoOneWay|RoomsGoOneWay|TheNodeStaysLight|NoWastebasketPackages|EveryPackageSaysWhatItIsOnce|WhatIsNamedExists
 UNRACED := appliance/appliancetest $(WHOLE) appliance/veil appliance/words provision/p2ptest provision/qr provision/roster raftnode/catalog cmd/redhen/demo/poster $(addprefix appliance/preview/,hevc jfif colour frame heif)
-BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/journal raftnode/manifest raftnode/raftlog
+BOTH    := raftnode appliance/ingress raftnode/garbage raftnode/manifest raftnode/raftlog
 # The longest package begins first.
 unit: ## all packages, under the race detector; but for those whose clients are other programs
 	@mkdir -p $(OUT)
