@@ -272,7 +272,9 @@ func (n *Node) GiveUpDamaged() error {
 
 // Scrub reads everything again at once, from the beginning, and returns what came
 // of it; tell, unless nil, hears every second where it is. When ctx ends, it goes on slowly.
+// States that rest are written meanwhile.
 func (n *Node) Scrub(ctx context.Context, tell func(scrub.Status)) (scrub.Round, error) {
+	n.loop.mail.put(n.loop.flushAllNow)
 	return n.upkeep.scrub.AtOnce(ctx, tell)
 }
 

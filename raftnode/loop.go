@@ -211,6 +211,12 @@ func (l *loop) flushAll() {
 	}
 }
 
+func (l *loop) flushAllNow() {
+	for _, g := range l.groups {
+		g.rep.work.put(g.rep.flushNow)
+	}
+}
+
 // handOver moves leadership to others.
 func (l *loop) handOver() {
 	for _, g := range l.groups {

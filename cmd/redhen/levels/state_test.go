@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"redhen/appliance/api"
 	"redhen/cmd/redhen/child"
 	"redhen/provision/ident"
 	"redhen/raftnode/catalog"
@@ -75,6 +76,9 @@ func (l *load) alike(level uint64, boxes ...*child.Box) {
 	c.soon(func() error {
 		seen, marked, pairs := map[string]state{}, map[string]bool{}, 0
 		for _, b := range boxes {
+			if _, err := b.Scrub(c.t.Context(), func(api.Scrubbing) {}); err != nil { // else a state may rest for minutes
+				return err
+			}
 			for shard, path := range stateFiles(b) {
 				s, err := c.readState(shard, path, mark)
 				other, second := seen[shard]
