@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,6 +143,8 @@ func (bs *branches) bringHome(ctx context.Context, b *branch) (done bool, err er
 		return true, nil
 	case rep != nil && rep.failure() == nil && rep.Applied() > 0:
 		return bs.recovery.Compare(b.shard, b.id, b.state, rep.State)
+	case rep == nil && bs.circle.lost(b.shard):
+		return bs.revive(ctx, b)
 	case rep != nil || bs.circle.placedHere(b.shard):
 		return false, errNoReplica
 	case bs.now().Before(b.next) || len(bs.spaces.Space(b.shard).out.IDs()) > 0:
@@ -156,6 +159,28 @@ func (bs *branches) bringHome(ctx context.Context, b *branch) (done bool, err er
 		return err
 	})
 	return done, err
+}
+
+// revive restarts a lost space of which this box has a branch. The space starts empty, and the
+// next steps fill it from the branch. An empty branch is done: the space stays lost.
+func (bs *branches) revive(ctx context.Context, b *branch) (done bool, err error) {
+	if index, _ := b.state.Applied(); index == 0 {
+		return true, nil
+	}
+	var loss *directory.Vacancy
+	err = bs.circle.Directory(func(v directory.View) error {
+		p, _ := v.Placement(b.shard)
+		loss = p.Loss
+		return nil
+	})
+	if err != nil || loss == nil || slices.Contains(loss.Refused, bs.cfg.Box) {
+		return false, cmp.Or(err, ErrLost) // the loss is not committed yet, or this box's keeper chose it
+	}
+	ctx, end := context.WithTimeout(ctx, offerFor)
+	defer end()
+	// mutant: leave a lost space with a branch lost
+	err = bs.planner.BeginAnew(ctx, b.shard)
+	return false, err
 }
 
 // bringRecords brings home what the branch knows of people and spaces.

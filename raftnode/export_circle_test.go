@@ -62,3 +62,13 @@ func HasRaft(b []byte) bool {
 	f, err := decodeFrame(b)
 	return err == nil && len(f.Raft) > 0
 }
+
+// HasRaftOf reports whether a frame has a raft message of the shard. With snapshotsOnly, other
+// messages do not count.
+func HasRaftOf(b []byte, shard ident.ShardID, snapshotsOnly bool) bool {
+	f, _ := decodeFrame(b) // a frame that does not decode has no messages
+	return slices.ContainsFunc(f.Raft, func(rm raftMessage) bool {
+		m, err := decodeRaft(rm.Message)
+		return err == nil && rm.Shard == shard && (!snapshotsOnly || m.GetSnapshot() != nil)
+	})
+}

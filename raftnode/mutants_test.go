@@ -105,6 +105,7 @@ var mutants = []mutant{
 	{name: "an old notice holds for the last copy", story: "TestAFireBeginsTheNoticeAgain", does: `told = true`},
 	{name: "a copy that comes back is thrown away", story: "TestALostSpaceComesBackWithItsBox",
 		does: `loss = &directory.Vacancy{Refused: []ident.BoxID{sw.cfg.Box}}`},
+	{name: "leave a lost space with a branch lost", story: "TestMerge_RestoresSpaceThatOnlyTheBranchHas", does: skip},
 	{name: "a tick comes too late", story: "TestATickSavesTheLastCopy", in: "directory", does: skip},
 	{name: "two voters in a house", story: circles, does: always},
 	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},

@@ -16,8 +16,9 @@ const askEvery = 4 * time.Second
 // doubt is a space of which no box may have anything.
 type doubt struct {
 	directory.LoseSpace
-	holders []ident.BoxID // placed, and in the circle
-	roster  int
+	holders []placement.Replica // placed, and at boxes of the circle
+	members []ident.BoxID       // all boxes of the circle
+	roster  int                 // its length
 }
 
 // heed returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
@@ -92,18 +93,24 @@ func (st Status) shard(id ident.ShardID) (sh ShardStatus) {
 	return sh
 }
 
-// doubts returns the spaces that may have left with a box. None has whose beginner is there: that has a state, or makes one.
+// doubts returns the spaces whose only state may have left with a box. That box may be back by now:
+// if it merged after a takeover, its replicas have become branches. A space is not in doubt while its
+// first replica is placed, because that replica has a state or creates one.
 func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt) {
-	if v.Level() < 2 || !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
+	r := v.Roster()
+	var members []ident.BoxID
+	for _, b := range r.Members() {
+		members = append(members, b.ID)
+	}
+	if v.Level() < 2 || len(members) == len(boxes) && r.Era() == 0 {
 		return nil
 	}
-	r := v.Roster()
 	for _, s := range v.Spaces() {
 		p, _ := v.Placement(s.ID)
-		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, roster: r.Len()}, false
+		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, members: members, roster: r.Len()}, false
 		for _, one := range p.Replicas {
 			if r.Active(one.Box) {
-				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
+				d.holders, begun = append(d.holders, one), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
 			}
 		}
 		if p.Loss == nil && !begun && (ns.held[s.ID] != d.roster || len(d.holders) == 0) {
@@ -113,19 +120,27 @@ func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt
 	return list
 }
 
-// judge has a space called lost when all its holders have answered, and no box has anything of it.
+// judge declares a space lost when all its holders have answered and no box has a state of it.
 func (ns *notices) judge(ctx context.Context, d doubt, answers []Status) {
-	silent := slices.Clone(d.holders)
-	for _, st := range answers {
-		if sh := st.shard(d.Space); sh.Applied > 0 || sh.Leader != "" || sh.Failed != "" {
-			if slices.Contains(d.holders, st.Box) {
-				ns.held[d.Space] = d.roster
-			}
-			return
-		}
-		silent = slices.DeleteFunc(silent, func(b ident.BoxID) bool { return b == st.Box })
+	silent := func(box ident.BoxID) bool {
+		return !slices.ContainsFunc(answers, func(st Status) bool { return st.Box == box })
 	}
-	if len(silent) == 0 && ns.decide(ctx, directory.Command{LoseSpace: &d.LoseSpace}) {
+	mayExist := slices.ContainsFunc(d.holders, func(r placement.Replica) bool { return silent(r.Box) })
+	for _, st := range answers {
+		sh := st.shard(d.Space)
+		// An empty replica never forgets its last leader. That leader counts only if its box is
+		// in the circle and has not answered for itself.
+		mayExist = mayExist || slices.Contains(d.members, sh.Leader) && silent(sh.Leader)
+		if sh.Applied == 0 && sh.Failed == "" {
+			continue
+		}
+		mayExist = true
+		// A replica that is not the placed one is about to end, so the space is checked again.
+		if slices.ContainsFunc(d.holders, func(r placement.Replica) bool { return r.Box == st.Box && r.ID == sh.Replica }) {
+			ns.held[d.Space] = d.roster
+		}
+	}
+	if !mayExist && ns.decide(ctx, directory.Command{LoseSpace: &d.LoseSpace}) {
 		ns.log.Warn("space is lost", "shard", d.Space)
 	}
 }
