@@ -177,6 +177,7 @@ func TestAPromiseMendsARefusalThatNobodyHeard(t *testing.T) {
 			deaf = "b"
 		}
 		f.put(deaf, "f", "first")
+		f.check(f.at(leader).Barrier(f.ctx)) // the rival must replace "first", which may not be applied there yet
 		op := f.ifMatch(deaf, "f", "yes")
 		from, to := f.c.Box(leader).Key.BoxID(), f.c.Box(deaf).Key.BoxID()
 		f.c.Mesh.SetLink(from, to, transport.Link{Latency: 20 * time.Second})

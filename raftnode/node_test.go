@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"redhen/provision/ident"
@@ -18,6 +18,7 @@ import (
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/raftnodetest/seeded"
 )
 
 func logger() *slog.Logger {
@@ -36,7 +37,7 @@ func inCircleOf(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t
 	if cfg.Seed = 1; cfg.Logger == nil {
 		cfg.Logger = logger()
 	}
-	synctest.Test(t, func(t *testing.T) {
+	seeded.Run(t, cmp.Or(*seedFlag, 1), func(t *testing.T) {
 		c := raftnodetest.New(t, cfg)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()

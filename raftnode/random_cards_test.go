@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"context"
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -12,12 +11,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var cardsFlag = flag.Uint64("cards", 0, "run TestRandomCards with this seed alone")
-
 // TestRandomCards puts old copies of cards back while people write, and while those who
 // know better are away. Nothing that was kept in two houses is lost, and all states end alike.
 func TestRandomCards(t *testing.T) {
-	eachSeed(t, "cards", *cardsFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 13, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		w := newWorld(t, ctx, seed, rand.NewPCG(seed, 11))

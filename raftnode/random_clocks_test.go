@@ -21,7 +21,7 @@ func farOff(rng *rand.Rand) int64 {
 // TestRandomClocks has the clocks of one to three boxes go far wrong, from the first write on or for a while, also over
 // restarts. Locks last their time and then end; what was removed or replaced stays its 30 days and then goes.
 func TestRandomClocks(t *testing.T) {
-	eachSeedOf(t, 3, "seed", *seedFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 13, func(t *testing.T, seed uint64) {
 		s := newClockStory(t, seed)
 		defer s.c.Close()
 		for i := range 14 {

@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,13 +14,11 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var marriageFlag = flag.Uint64("marriage", 0, "run TestRandomMarriages with this seed alone")
-
 // TestRandomMarriages has a circle of one to three houses join another while people write files and records, plugs
 // are pulled, lines break and a box stays away. With every other seed the two are the sides of a parting, and
 // either may be the one that comes. Afterwards every house has all that anybody was told yes to.
 func TestRandomMarriages(t *testing.T) {
-	eachSeedOf(t, 2, "marriage", *marriageFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		m := newMatch(t, ctx, seed)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -19,13 +18,11 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var partingFlag = flag.Uint64("parting", 0, "run TestRandomPartings with this seed alone")
-
 // TestRandomPartings has one or two of two to five houses part while people write and plugs are pulled, and go on as a
 // circle of their own. Both sides decide again, each has what was there before and what its boxes took after, and what
 // was written in between is on one side at least.
 func TestRandomPartings(t *testing.T) {
-	eachSeedOf(t, 2, "parting", *partingFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		q := newQuarrel(t, ctx, seed)

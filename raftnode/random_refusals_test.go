@@ -3,7 +3,6 @@ package raftnode_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -18,15 +17,13 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var refusalsFlag = flag.Uint64("refusals", 0, "run TestRandomRefusals with this seed alone")
-
 // noticeHour makes 30 days pass in 18 seconds.
 const noticeHour = 25 * time.Millisecond
 
 // TestRandomRefusals has keepers refuse the owner of a space and think better of it, while things go wrong, clocks jump
 // and the circle rises to level 2. One of them stays willing, and nothing is lost. In the end all may refuse.
 func TestRandomRefusals(t *testing.T) {
-	eachSeedOf(t, 3, "refusals", *refusalsFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 13, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		w := newWorld(t, ctx, seed, rand.NewPCG(seed, 23))

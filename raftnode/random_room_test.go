@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"context"
-	"flag"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -12,12 +11,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var roomFlag = flag.Uint64("room", 0, "run TestRandomRoom with this seed alone")
-
 // TestRandomRoom is the story of TestRandomCircles in which, between the other faults, keepers give less room and
 // more, to all or to one person, and disks fill up. No box takes what it may not; all other promises hold.
 func TestRandomRoom(t *testing.T) {
-	eachSeedOf(t, 2, "room", *roomFlag, func(t *testing.T, seed uint64) {
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 		defer cancel()
 		w := newWorld(t, ctx, seed, rand.NewPCG(seed, 23))

@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"errors"
-	"flag"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -14,11 +13,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-var rotFlag = flag.Uint64("rot", 0, "run TestRandomRot with this seed alone")
-
 // TestRandomRot lets somebody write at the only box of a circle, while one of its files after the other goes
 // bad: when it runs, or is off in any way. After each the states are the very ones of before, and every file is read.
-func TestRandomRot(t *testing.T) { eachSeed(t, "rot", *rotFlag, runRot) }
+func TestRandomRot(t *testing.T) { eachSeed(t, 50, runRot) }
 
 // rotStory is one random run.
 type rotStory struct {

@@ -35,10 +35,10 @@ func (s *syncs) add(o syncs) {
 
 // eachSeedWithLaptops is eachSeed for a story with laptops. A door that answers nobody deletes nothing: so it
 // guards that lone houses did answer.
-func eachSeedWithLaptops(t *testing.T, name string, alone uint64, run func(*testing.T, uint64) syncs) {
+func eachSeedWithLaptops(t *testing.T, run func(*testing.T, uint64) syncs) {
 	var all syncs
 	seeds := 0
-	eachSeed(t, name, alone, func(t *testing.T, seed uint64) {
+	eachSeed(t, 50, func(t *testing.T, seed uint64) {
 		all.add(run(t, seed))
 		seeds++
 	})

@@ -3,7 +3,6 @@ package raftnode_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/cryptotest"
-	"testing/synctest"
 	"time"
 
 	"redhen/provision/ident"
@@ -22,49 +19,11 @@ import (
 	"redhen/raftnode/transport"
 )
 
-var (
-	seedFlag  = flag.Uint64("seed", 0, "run TestRandomCircles with this seed alone")
-	liesFlag  = flag.Bool("lies", false, "let disks lie in the random stories")
-	seedsFlag = flag.Uint64("seeds", 0, "run the random stories with so many seeds")
-	fromFlag  = flag.Uint64("from", 1, "the first of them")
-)
-
 // TestRandomCircles lets people write, move, remove and read at random boxes of a
 // circle of three to five houses while things go wrong (see the table of faults). Then
 // all heals, and the promises of the package are checked.
 func TestRandomCircles(t *testing.T) {
-	eachSeedWithLaptops(t, "seed", *seedFlag, runRandom)
-}
-
-// eachSeed runs a random story: with one seed alone where the flag of that name gives it.
-func eachSeed(t *testing.T, name string, alone uint64, run func(*testing.T, uint64)) {
-	eachSeedOf(t, 24, name, alone, run)
-}
-
-// eachSeedOf is eachSeed with so many seeds, unless flags say otherwise.
-func eachSeedOf(t *testing.T, count uint64, name string, alone uint64, run func(*testing.T, uint64)) {
-	first := *fromFlag
-	switch {
-	case alone > 0:
-		first, count = alone, 1
-	case *seedsFlag > 0:
-		count = *seedsFlag
-	case testing.Short() || raceEnabled:
-		count = min(count, 6)
-	}
-	for seed := first; seed < first+count; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			defer func() {
-				if t.Failed() {
-					story, _, _ := strings.Cut(t.Name(), "/")
-					lies := map[bool]string{true: " -lies"}[*liesFlag]
-					t.Logf("again: go test ./raftnode -run '%s$' -%s %d%s", story, name, seed, lies)
-				}
-			}()
-			cryptotest.SetGlobalRandom(t, seed)
-			synctest.Test(t, func(t *testing.T) { run(t, seed) })
-		})
-	}
+	eachSeedWithLaptops(t, runRandom)
 }
 
 // world is one random run.

@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"context"
-	"flag"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -14,13 +13,11 @@ import (
 	"redhen/raftnode/transport"
 )
 
-var twoFlag = flag.Uint64("two", 0, "run TestRandomTwoHouses with this seed alone")
-
 // TestRandomTwoHouses lets people write at both of two houses that lose each other,
 // give each other up and come home, or burn and are followed by another, while more goes
 // wrong (see the table of faults). Then all heals, and the promises of the package are checked.
 func TestRandomTwoHouses(t *testing.T) {
-	eachSeedWithLaptops(t, "two", *twoFlag, runTwo)
+	eachSeedWithLaptops(t, runTwo)
 }
 
 func runTwo(t *testing.T, seed uint64) syncs {

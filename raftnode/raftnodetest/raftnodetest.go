@@ -21,6 +21,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/raftnodetest/seeded"
 	"redhen/raftnode/transport"
 )
 
@@ -65,7 +66,12 @@ func New(t testing.TB, cfg Config) *Circle {
 	if cfg.Dir != "" {
 		c.dir = cfg.Dir
 	}
-	t.Cleanup(c.Close)
+	t.Cleanup(func() {
+		c.Close()
+		if seeded.Exact {
+			t.Logf("network trace %016x", c.Mesh.Trace()) // equal in all runs of a seed
+		}
+	})
 	return c
 }
 

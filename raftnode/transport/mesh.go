@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,16 +45,18 @@ type Mesh struct {
 	links   map[direction]*meshLink
 	boxes   map[ident.BoxID]*endpoint
 	group   map[ident.BoxID]int // of the partition; nil = none
-	streams map[*meshPair]struct{}
+	streams []*meshPair         // in the order in which they were opened
 	notice  time.Duration
 	filter  func(from, to ident.BoxID, frame []byte) bool
 	seq     uint64
+	trace   uint64 // see Trace
 }
 
 type direction struct{ from, to ident.BoxID }
 
 type meshLink struct {
-	own     *Link // nil = the usual
+	id      uint64 // a hash of the direction
+	own     *Link  // nil = the usual
 	cut     bool
 	rng     *rand.Rand
 	frames  int // under way
@@ -63,10 +67,9 @@ type meshLink struct {
 // NewMesh makes a mesh of perfect links and no boxes.
 func NewMesh(seed uint64) *Mesh {
 	return &Mesh{
-		seed:    seed,
-		links:   make(map[direction]*meshLink),
-		boxes:   make(map[ident.BoxID]*endpoint),
-		streams: make(map[*meshPair]struct{}),
+		seed:  seed,
+		links: make(map[direction]*meshLink),
+		boxes: make(map[ident.BoxID]*endpoint),
 	}
 }
 
@@ -99,12 +102,12 @@ func (m *Mesh) Leave(box ident.BoxID) {
 	e.gone = true
 	e.cancel()
 	var hit []*meshPair
-	for p := range m.streams {
-		if p.near.box == e || p.far.box == e {
+	for _, p := range m.streams {
+		if p.touches(e) {
 			hit = append(hit, p)
-			delete(m.streams, p)
 		}
 	}
+	m.streams = slices.DeleteFunc(m.streams, func(p *meshPair) bool { return p.touches(e) })
 	notice := m.notice
 	m.mu.Unlock()
 	for _, p := range hit {
@@ -120,15 +123,11 @@ func (m *Mesh) Close() {
 	}
 }
 
-// Boxes lists the boxes that are in, in no order.
+// Boxes lists the boxes that are in, sorted.
 func (m *Mesh) Boxes() []ident.BoxID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var boxes []ident.BoxID
-	for box := range m.boxes {
-		boxes = append(boxes, box)
-	}
-	return boxes
+	return slices.Sorted(maps.Keys(m.boxes))
 }
 
 // SetLinks sets how every link behaves that SetLink has not set.
@@ -207,12 +206,20 @@ func (m *Mesh) Traffic(from, to ident.BoxID) Traffic {
 	return m.link(from, to).traffic
 }
 
+// Trace returns a hash of the order, arrival times and sizes of everything that was sent. Two runs
+// with the same trace had the same traffic.
+func (m *Mesh) Trace() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.trace
+}
+
 // change alters what is cut and lets the streams feel it.
 func (m *Mesh) change(alter func()) {
 	m.mu.Lock()
 	alter()
 	var cut, whole []*meshPair
-	for p := range m.streams {
+	for _, p := range m.streams {
 		if a, b := p.near.box.id, p.far.box.id; m.blocked(a, b) || m.blocked(b, a) {
 			cut = append(cut, p)
 		} else {
@@ -237,7 +244,7 @@ func (m *Mesh) link(from, to ident.BoxID) *meshLink {
 	if l == nil {
 		h := fnv.New64a()
 		fmt.Fprintf(h, "%s>%s", from, to)
-		l = &meshLink{rng: rand.New(rand.NewPCG(m.seed, h.Sum64()))}
+		l = &meshLink{id: h.Sum64(), rng: rand.New(rand.NewPCG(m.seed, h.Sum64()))}
 		m.links[d] = l
 	}
 	return l
@@ -266,7 +273,11 @@ func (m *Mesh) arrival(e *endpoint, l *meshLink, n int) time.Time {
 	}
 	b := m.behaviour(l)
 	jitter := time.Duration(l.rng.Float64() * float64(b.Jitter))
-	return sent.Add(b.Latency + jitter)
+	due := sent.Add(b.Latency + jitter)
+	for _, v := range []uint64{l.id, uint64(due.UnixNano()), uint64(n)} {
+		m.trace = (m.trace ^ v) * 0x100000001b3 // the FNV prime
+	}
+	return due
 }
 
 type streamHandler = func(context.Context, ident.BoxID, Stream)
@@ -409,7 +420,7 @@ func (e *endpoint) Dial(ctx context.Context, to ident.BoxID, service string) (St
 		return nil, fmt.Errorf("dial %s at %s: %w", service, to.Short(), ErrNoService)
 	}
 	p := newMeshPair(e, dst)
-	m.streams[p] = struct{}{}
+	m.streams = append(m.streams, p)
 	l := m.link(e.id, to)
 	l.traffic.Streams++
 	due := m.arrival(e, l, 0)

@@ -3,6 +3,7 @@ package transport
 import (
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -38,6 +39,9 @@ func newMeshPair(from, to *endpoint) *meshPair {
 	p.far = &meshEnd{p, to, out, in}
 	return p
 }
+
+// touches reports whether box is at one end of the stream.
+func (p *meshPair) touches(box *endpoint) bool { return p.near.box == box || p.far.box == box }
 
 // stall freezes the stream, and breaks it unless it is resumed in time.
 func (p *meshPair) stall(notice time.Duration) {
@@ -86,7 +90,7 @@ func (p *meshPair) reset() {
 func (p *meshPair) forget() {
 	p.mesh.mu.Lock()
 	defer p.mesh.mu.Unlock()
-	delete(p.mesh.streams, p)
+	p.mesh.streams = slices.DeleteFunc(p.mesh.streams, func(o *meshPair) bool { return o == p })
 }
 
 // Read implements Stream.
