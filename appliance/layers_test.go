@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -183,14 +184,29 @@ func rank(pkg string) int {
 // walk calls fn for each Go file of the module; test files of package x_test count as x.
 func walk(t *testing.T, fn func(pkg, path string, f *ast.File)) {
 	t.Helper()
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	files, err := parseModule()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		fn(f.pkg, f.path, f.syntax)
+	}
+}
+
+type sourceFile struct {
+	pkg, path string
+	syntax    *ast.File
+}
+
+var parseModule = sync.OnceValues(func() (files []sourceFile, err error) {
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if d != nil && d.IsDir() && (strings.HasPrefix(d.Name(), ".") && d.Name() != ".." || d.Name() == "testdata" || d.Name() == "out") {
 			return filepath.SkipDir
 		}
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") {
 			return err
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
+		f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
@@ -198,10 +214,8 @@ func walk(t *testing.T, fn func(pkg, path string, f *ast.File)) {
 		if err != nil {
 			return err
 		}
-		fn(filepath.ToSlash(pkg), path, f)
+		files = append(files, sourceFile{filepath.ToSlash(pkg), path, f})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	return files, err
+})

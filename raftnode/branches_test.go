@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/directory"
@@ -86,7 +87,7 @@ func together(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space i
 // it starts again.
 func TestGivingWayOutlivesAPowerCut(t *testing.T) {
 	each := 1
-	if testing.Short() || raceEnabled {
+	if !testtier.Long {
 		each = 3
 	}
 	for steps, all := 0, 1; steps <= all; steps += each {

@@ -10,6 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
 	"redhen/raftnode/raftnodetest"
@@ -105,16 +106,6 @@ func (s *cards) neverParted() {
 	}
 }
 
-func TestWhatAnOldCardPartedComesHome(t *testing.T) {
-	for _, files := range [][2]int{{30, 5}, {30, 0}, {5, 5}, {5, 30}, {5, 90}, {90, 5}} { // 90 cut the log
-		withCards(t, fmt.Sprint(files), func(s *cards) {
-			s.part(files[0], files[1])
-			allWell(s.T, s.a.Start())
-			s.whole()
-		})
-	}
-}
-
 // Both sides have led one term, so no log reaches the count any more once the longer one is a branch.
 func TestWhatABranchHasIsNotToldAsLost(t *testing.T) {
 	withCards(t, "one term", func(s *cards) {
@@ -157,7 +148,7 @@ func (s *cards) keepRaftFrom(b *raftnodetest.Box) {
 }
 
 func TestChangingSidesOutlivesTrouble(t *testing.T) {
-	for done, steps := 1, 1; done <= steps && (done < 3 || !testing.Short()); done++ {
+	for done, steps := 1, 1; done <= steps && (done < 3 || testtier.Long); done++ {
 		withCards(t, fmt.Sprint("a power cut after step ", done), func(s *cards) {
 			s.part(3, 3)
 			s.keepRaftFrom(s.a)

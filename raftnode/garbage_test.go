@@ -2,7 +2,6 @@ package raftnode_test
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -315,28 +314,6 @@ func inSweeper(t *testing.T, seed uint64, fn func(*sweeper)) {
 		}()
 		fn(w)
 	})
-}
-
-// TestOnlyGarbageGoes: whatever people do and boxes suffer, no chunk goes that
-// something at its box needs; and in the end all garbage goes.
-func TestOnlyGarbageGoes(t *testing.T) {
-	seeds, steps := cmp.Or(*seedsFlag, 4), 25
-	if testing.Short() {
-		seeds, steps = 1, 8
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inSweeper(t, seed, func(w *sweeper) {
-				if w.run(steps); w.lie != nil {
-					w.Fatal(w.lie)
-				}
-				w.garbageGoes()
-				if w.lie != nil {
-					w.Fatal(w.lie)
-				}
-			})
-		})
-	}
 }
 
 // A chunk that is condemned and comes to be needed again stays, and so does one that

@@ -1,8 +1,10 @@
+//go:build long
+
 package raftnode_test
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -12,6 +14,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
+	"redhen/raftnode/raftnodetest/seeded"
 )
 
 // mutant is one mistake that somebody could make. It belongs to the statement below the comment "mutant: NAME", wherever
@@ -22,7 +27,7 @@ type mutant struct {
 	does  string // skip, always, or code that runs before the statement
 	story string // the test that has to fail: of one of the random stories, seed after seed
 	in    string // the package of that test, from raftnode/; empty: this one
-	quick bool   // caught within seconds: part of make test
+	quick bool   // caught within seconds: .ci/run tries it, not only the night job
 }
 
 const (
@@ -133,7 +138,7 @@ var mutants = []mutant{
 	{name: "garbage collection ignores catalogs", story: "TestOnlyGarbageGoes", does: skip},
 }
 
-var mutantsFlag = flag.String("mutants", "", "TestMutants tries these: all, quick, or the name of one; with -seeds so many seeds of each")
+var mutantFlag = flag.String("mutant", "", "the name of the only mutant that TestMutants tries")
 
 // TestMutantsFit guards that every mistake can still be planted.
 func TestMutantsFit(t *testing.T) {
@@ -149,28 +154,27 @@ func buildMutants(t *testing.T, pkg string) (binary string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	for name, text := range files {
-		copied := filepath.Join(dir, strings.ReplaceAll(name, "/", "_"))
-		real, err := filepath.Abs(name)
-		if err == nil {
-			err = os.WriteFile(copied, []byte(text), 0o600)
+	tags, sources := "long", map[string]string{}
+	if pkg == "" { // the random stories are here: the same seed catches a mistake every time
+		if sources, err = seeded.RuntimePatches(); err != nil {
+			t.Fatal(err)
 		}
+		tags += ",seeded"
+	}
+	for name, text := range files {
+		path, err := filepath.Abs(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		overlay.Replace[real] = copied
+		sources[path] = text
 	}
-	list, err := json.Marshal(overlay)
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "overlay.json"), list, 0o600)
-	}
+	dir := t.TempDir()
+	overlay, err := seeded.WriteOverlay(dir, sources)
 	if err != nil {
 		t.Fatal(err)
 	}
 	binary = filepath.Join(dir, "mutants.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, "./"+pkg)
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags", tags, "-overlay", overlay, "-o", binary, "./"+pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the mutants: %v\n%s", err, out)
 	}
@@ -180,20 +184,14 @@ func buildMutants(t *testing.T, pkg string) (binary string) {
 // TestMutants guards that the checkers bite: each mistake makes its test fail, within
 // a number of seeds that is printed. One that wakes no mistake is no mutant: it passes.
 func TestMutants(t *testing.T) {
-	if *mutantsFlag == "" {
-		t.Skip("run by make sim and make mutants")
-	}
-	seeds := *seedsFlag
-	if seeds == 0 {
-		seeds = 100
-	}
+	seeds := cmp.Or(*seedsFlag, 200)
 	binaries := map[string]string{"": buildMutants(t, "")}
 	if out, err := runMutant(t, binaries[""], mutant{name: "none", story: two}, 2); err != nil {
 		t.Fatalf("without a mistake: %v\n%s", err, out)
 	}
 	tried := 0
 	for _, m := range mutants {
-		if *mutantsFlag != "all" && *mutantsFlag != m.name && (*mutantsFlag != "quick" || !m.quick) {
+		if *mutantFlag != m.name && (*mutantFlag != "" || !m.quick && !testtier.Night) {
 			continue
 		}
 		tried++
@@ -213,7 +211,7 @@ func TestMutants(t *testing.T) {
 		})
 	}
 	if tried == 0 {
-		t.Fatalf("no mistake is called %q", *mutantsFlag)
+		t.Fatalf("no mistake is called %q", *mutantFlag)
 	}
 }
 
@@ -240,7 +238,7 @@ func verdict(out string) (seed, why string) {
 		}
 	}
 	i := slices.IndexFunc(lines, func(l string) bool {
-		return strings.Contains(l, "_test.go:") && !strings.Contains(l, "again: ") && !strings.Contains(l, "boxes, ") ||
+		return strings.Contains(l, "_test.go:") && !strings.Contains(l, "network trace") && !strings.Contains(l, "to replay") && !strings.Contains(l, "boxes, ") ||
 			strings.Contains(l, "box.go:") || strings.HasPrefix(l, "panic: ")
 	})
 	if i >= 0 {

@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/raftnodetest"
 )
@@ -37,7 +38,7 @@ func startAgain(t *testing.T, b *raftnodetest.Box) {
 
 // stride is the distance between the steps after which the power goes.
 func stride() int {
-	if testing.Short() {
+	if !testtier.Long {
 		return 4
 	}
 	return 1

@@ -1,10 +1,11 @@
+//go:build long
+
 package raftnode_test
 
 import (
 	"bufio"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -21,6 +22,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/onefile"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/transport"
@@ -28,22 +30,15 @@ import (
 	"redhen/raftnode/vfs/vfstest"
 )
 
-var cutsFlag = flag.Int("cuts", 0, "replay so many power cuts in TestPowerCuts")
-
 // TestPowerCuts records every write and flush of a real box under load, with strace, bbolt
 // and single files included. Then it cuts the power at many points of the record: of what
 // was not flushed by then, any subset of sectors and names is on the disk (vfstest). From
 // each a box starts by itself, alone, and has every file that somebody was told is kept.
 func TestPowerCuts(t *testing.T) {
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("strace is not installed: nothing can be recorded")
-	}
-	cuts := 16
-	switch {
-	case *cutsFlag > 0:
-		cuts = *cutsFlag
-	case raceEnabled:
-		t.Skip("the same without the race detector is enough")
+	testtier.Tool(t, "strace")
+	cuts := 20
+	if testtier.Night {
+		cuts = 200
 	}
 	dir := t.TempDir()
 	ops := record(t, dir)

@@ -320,7 +320,7 @@ func (w *world) peace(after string) {
 // that house they are short of one already.
 //
 // A shard whose log lost its end there begins anew under another number, found at the
-// start or by the leader's word. Disks lie only with -lies, as in make torture, until
+// start or by the leader's word. Disks lie only with -lies, as in make night-seeds, until
 // many seeds have shown that this is all.
 func (w *world) lieOfDisk(b, _ *raftnodetest.Box) {
 	if !*liesFlag {

@@ -35,11 +35,11 @@ func (s *syncs) add(o syncs) {
 
 // eachSeedWithLaptops is eachSeed for a story with laptops. A door that answers nobody deletes nothing: so it
 // guards that lone houses did answer.
-func eachSeedWithLaptops(t *testing.T, run func(*testing.T, uint64) syncs) {
+func eachSeedWithLaptops(t *testing.T, run func(*testing.T, uint64) *world) {
 	var all syncs
 	seeds := 0
 	eachSeed(t, 50, func(t *testing.T, seed uint64) {
-		all.add(run(t, seed))
+		all.add(run(t, seed).syncs())
 		seeds++
 	})
 	t.Logf("lists of laptops, at boxes, %+v", all)

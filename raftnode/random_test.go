@@ -65,7 +65,7 @@ type keptWrite struct {
 	audit bool   // nobody removes it: it must be seen at its box at any time
 }
 
-func runRandom(t *testing.T, seed uint64) syncs {
+func runRandom(t *testing.T, seed uint64) *world {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
 	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 1))
@@ -78,7 +78,7 @@ func runRandom(t *testing.T, seed uint64) syncs {
 	time.Sleep(5 * time.Second)
 	w.goHome()
 	w.check()
-	return w.syncs()
+	return w
 }
 
 // comeIn lets people use the circle until goHome, and update their boxes within span.

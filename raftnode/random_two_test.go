@@ -20,7 +20,7 @@ func TestRandomTwoHouses(t *testing.T) {
 	eachSeedWithLaptops(t, runTwo)
 }
 
-func runTwo(t *testing.T, seed uint64) syncs {
+func runTwo(t *testing.T, seed uint64) *world {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Minute)
 	defer cancel()
 	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 7))
@@ -70,7 +70,7 @@ func runTwo(t *testing.T, seed uint64) syncs {
 	time.Sleep(5 * time.Second)
 	w.goHome()
 	w.check()
-	return w.syncs()
+	return w
 }
 
 // loseEachOther is one episode, after which both houses are together again.

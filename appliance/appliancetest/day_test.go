@@ -1,7 +1,8 @@
+//go:build long
+
 package appliancetest_test
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,9 +12,8 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2ptest"
+	"redhen/provision/testtier"
 )
-
-var dayFlag = flag.Bool("day", false, "all 24 hours in TestANightOfReconnects, not only the night")
 
 // lead is who leads a shard, and in which term.
 type lead struct {
@@ -51,7 +51,7 @@ func TestANightOfReconnects(t *testing.T) {
 	inCircle(t, func(t *testing.T, c houses) {
 		minute := func(n int) time.Duration { return time.Duration(n) * time.Minute }
 		from, to := minute(115), minute(155)
-		if *dayFlag {
+		if testtier.Night {
 			from, to = 0, 24*time.Hour
 		}
 		moves := map[time.Duration][]*p2ptest.Router{

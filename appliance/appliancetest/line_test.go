@@ -1,3 +1,5 @@
+//go:build long
+
 package appliancetest_test
 
 import (
@@ -37,9 +39,6 @@ type street struct {
 }
 
 func inStreet(t *testing.T, fn func(s street)) {
-	if testing.Short() {
-		t.Skip("every packet of many megabytes")
-	}
 	synctest.Test(t, func(t *testing.T) {
 		s := street{t: t, World: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: lineTrip / 2}})}
 		house := func(name string) *appliancetest.Box {

@@ -1,3 +1,5 @@
+//go:build long
+
 package dav
 
 import (
@@ -13,17 +15,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-// program returns the path of a program of this machine, or skips the test.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	p, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed on this machine: what it would prove is not proved here", name)
-	}
-	return p
-}
+	"redhen/provision/testtier"
+)
 
 // run runs a program in an empty home directory, and returns what it prints.
 func run(t *testing.T, stdin, name string, args ...string) (string, error) {
@@ -45,7 +39,7 @@ func litmusGoals() map[string][2]int {
 }
 
 func TestLitmus(t *testing.T) {
-	litmus := program(t, "litmus")
+	litmus := testtier.Tool(t, "litmus")
 	d := openDoor(t)
 	out, _ := run(t, "", litmus, "-k", d.url+"/", testName, testPassword)
 	goals, seen := litmusGoals(), 0
@@ -103,7 +97,7 @@ func writeTree(t *testing.T, dir string) {
 }
 
 func TestRclone(t *testing.T) {
-	rclone := program(t, "rclone")
+	rclone := testtier.Tool(t, "rclone")
 	d := openDoor(t)
 	src, back := t.TempDir(), t.TempDir()
 	writeTree(t, src)
@@ -140,7 +134,7 @@ func TestRclone(t *testing.T) {
 }
 
 func TestCadaver(t *testing.T) {
-	cadaver := program(t, "cadaver")
+	cadaver := testtier.Tool(t, "cadaver")
 	d := openDoor(t)
 	file := filepath.Join(t.TempDir(), "hen.txt")
 	if err := os.WriteFile(file, []byte("cluck"), 0o600); err != nil {
@@ -168,7 +162,7 @@ func TestCadaver(t *testing.T) {
 
 // Windows and others log in by Digest; curl stands for them here.
 func TestCurlWithDigest(t *testing.T) {
-	curl := program(t, "curl")
+	curl := testtier.Tool(t, "curl")
 	d := openDoor(t)
 	file := filepath.Join(t.TempDir(), "f")
 	if err := os.WriteFile(file, bytes.Repeat([]byte("0123456789abcdef"), 2<<16), 0o600); err != nil {

@@ -1,3 +1,5 @@
+//go:build long
+
 package ingress
 
 import (
@@ -116,11 +118,8 @@ func visitPage(c net.Conn, name string) (page string, err error) {
 // Rule: whatever strangers do at the door, and a member at the box, the links of the box
 // keep their time, whoever is served stays served, and the circle is told once.
 func TestACrowdHoldsNobodyUp(t *testing.T) {
-	if testing.Short() {
-		t.Skip("left out when -short: it takes all of the machine for five seconds")
-	}
 	if from := netip.MustParseAddr("127.9.9.9"); !mayCallFrom(from) {
-		t.Skip("this machine has no addresses but one on loopback")
+		t.Fatal("this machine has no addresses but one on loopback")
 	}
 	p := newPair(t)
 	floods := make(chan Flood, 100)

@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package link_test
 
 import (
@@ -7,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/appliancetest"
 	"redhen/appliance/link"
+	"redhen/provision/testtier"
 )
 
 const (
@@ -33,7 +35,7 @@ func TestOfThreeHousesOneBurns(t *testing.T) {
 		c.opens(short, c.mill, c.hill)
 		time.Sleep(time.Minute)
 		c.ended(short, c.mill, c.hill)
-		if *long {
+		if testtier.Night {
 			time.Sleep(link.Alone)
 		}
 		c.opens(lasting, c.mill, c.hill)
@@ -61,30 +63,6 @@ func TestANewLinkDoesNotRest(t *testing.T) {
 		if c.must(<-done); c.mill.Links().Rests(c.t.Context()) {
 			c.t.Error("it rests")
 		}
-	})
-}
-
-// Rule: of two houses the one that is left opens a link for an hour, and again when the other is known to be gone.
-func TestOfTwoHousesOneBurns(t *testing.T) {
-	if !*long {
-		t.Skip("needs -long: an hour of a box takes seconds")
-	}
-	inCircle(t, 2, func(c *circle) {
-		ada := c.oak.LoggedIn("ada")
-		l := c.link(ada)
-		time.Sleep(5 * time.Minute) // nobody looks
-		c.oak.Burn()
-		time.Sleep(link.Alone - 3*time.Minute)
-		c.opens(l, c.mill)
-		time.Sleep(3 * time.Minute)
-		c.rests(l, c.mill, lostTouch)
-		ada.At = c.mill
-		c.says(ada.Get("/links"), 200, "Links rest at this house")
-		c.says(ada.Get("/links/new?space="+c.album), 200, "Too few houses are in reach")
-
-		c.must(c.mill.Circle().TakeOver(c.t.Context(), []string{"Oak Street"}, "bert", appliancetest.Password("bert")))
-		c.Until("it opens", time.Minute, func() bool { return c.mill.Browser().Get(l.at).Status == 200 })
-		c.opens(l, c.mill)
 	})
 }
 

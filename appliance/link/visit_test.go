@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package link_test
 
 import (
@@ -23,6 +25,7 @@ import (
 	"redhen/appliance/space"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/directory"
 )
 
@@ -216,7 +219,7 @@ func (c *circle) nothingElse(ada *appliancetest.Browser, l, other made) {
 	}
 	all, methods := 0, []string{"GET", "PROPFIND", "POST", "PUT", "DELETE"}
 	ways := []string{"Basic " + base64.StdEncoding.EncodeToString([]byte("ada:"+key)), "Bearer " + key}
-	if !*long {
+	if !testtier.Night {
 		ways, methods = ways[:1], methods[:2]
 	}
 	for _, shown := range ways {
@@ -262,7 +265,7 @@ func (c *circle) password(ada *appliancetest.Browser) {
 	}
 	c.says(thief.Post(l.at+"/password", "password", "rice"), 429, "Too many wrong passwords")
 	c.says(br.Get(print), 200)
-	if *long {
+	if testtier.Night {
 		time.Sleep(time.Hour)
 		c.says(thief.Post(l.at+"/password", "password", "rice"), 200, "Wedding")
 	}

@@ -1,9 +1,10 @@
+//go:build !race || long
+
 package link_test
 
 import (
 	"archive/zip"
 	"bytes"
-	"flag"
 	"html"
 	"io"
 	"os"
@@ -21,8 +22,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2ptest"
 )
-
-var long = flag.Bool("long", false, "let whole hours pass, fill a link, and try every route with every method")
 
 // circle is some houses, and an album of Ada's.
 type circle struct {

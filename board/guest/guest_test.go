@@ -1,3 +1,5 @@
+//go:build long
+
 package guest
 
 import (
@@ -26,7 +28,7 @@ func TestVolumesAreKnownByTheirFirstBytes(t *testing.T) {
 	} {
 		t.Run(c.make[0], func(t *testing.T) {
 			if _, err := exec.LookPath(c.make[0]); err != nil {
-				t.Skip(err)
+				t.Fatal(err)
 			}
 			root := boardtest.Tree("pi4")
 			boardtest.Set(root, "proc/filesystems", "\text4\n\tvfat\n")

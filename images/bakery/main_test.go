@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"redhen/images/bake"
 )
@@ -99,22 +98,6 @@ func TestRemindersBeforeItIsPublic(t *testing.T) {
 		got := strings.Join(reminders(c.made), "\n")
 		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q alone", c.name, got, c.want)
-		}
-	}
-}
-
-// Boxes take the number of a release for its time.
-func TestNumbersAreTimes(t *testing.T) {
-	now := time.Now()
-	commit, _, err := bake.LastCommit(t.Context(), ".")
-	if err != nil {
-		t.Skip(err) // the source without its history
-	}
-	for number, want := range map[uint64]bool{
-		2: false, commit - 1: false, commit: true, uint64(now.Unix()): true, uint64(now.Unix()) + 60: false, 1 << 63: false,
-	} {
-		if err := checkNumber(t.Context(), number, now); (err == nil) != want {
-			t.Errorf("%d: %v, want it taken: %t", number, err, want)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"redhen/images/layout"
 	"redhen/provision/seed"
+	"redhen/provision/testtier"
 )
 
 // day is when the files of tests were made.
@@ -78,24 +79,6 @@ func TestFilesAreReadBackFromTheCard(t *testing.T) {
 	checkFAT(t, f)
 }
 
-// TestLinuxReadsTheFAT asks tools that have nothing in common with ours.
-func TestLinuxReadsTheFAT(t *testing.T) {
-	mcopy, err := exec.LookPath("mcopy")
-	if err != nil {
-		t.Skip("mtools are not installed")
-	}
-	f := image(t, many())
-	at := fmt.Sprintf("%s@@%d", f.Name(), int64(layout.BootStart))
-	for name, want := range many() {
-		cmd := exec.Command(mcopy, "-n", "-i", at, "::"+name, "-")
-		cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
-		got, err := cmd.Output()
-		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s: %d bytes, %v; want %d", name, len(got), err, len(want))
-		}
-	}
-}
-
 func TestShortNamesAreWhatOldFirmwareLooksFor(t *testing.T) {
 	d := &folder{}
 	for _, c := range []struct{ name, want string }{
@@ -132,11 +115,10 @@ func TestBadTreesAreRefused(t *testing.T) {
 // checkFAT asks the tool that people would ask.
 func checkFAT(t *testing.T, f *os.File) {
 	t.Helper()
-	fsck, err := exec.LookPath("fsck.fat")
-	if err != nil {
-		t.Log("fsck.fat is not installed")
-		return
+	if !testtier.Long {
+		return // the default tier needs no other programs
 	}
+	fsck := testtier.Tool(t, "fsck.fat")
 	x := layout.Part(layout.BootPart)
 	part := filepath.Join(t.TempDir(), "fat")
 	w, err := os.Create(part)
@@ -172,7 +154,7 @@ func TestSettingsOfEveryLength(t *testing.T) {
 	f := image(t, map[string][]byte{layout.SettingsTxt: bytes.Repeat([]byte("old settings\n"), 1000)})
 	text := bytes.Repeat([]byte("house = \"Hill Farm\"\n"), 205)
 	step := 1
-	if testing.Short() {
+	if !testtier.Night {
 		step = 61
 	}
 	for n := 1; n <= 4096; n += step {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier"
 )
 
 func partition(t *testing.T, size int64) *os.File {
@@ -35,11 +36,10 @@ func look(t *testing.T, f *os.File) State {
 // check asks the tool that people would ask.
 func check(t *testing.T, f *os.File) {
 	t.Helper()
-	fsck, err := exec.LookPath("e2fsck")
-	if err != nil {
-		t.Log("e2fsck is not installed")
-		return
+	if !testtier.Long {
+		return // the default tier needs no other programs
 	}
+	fsck := testtier.Tool(t, "e2fsck")
 	if out, err := exec.Command(fsck, "-fn", f.Name()).CombinedOutput(); err != nil {
 		t.Errorf("e2fsck: %v\n%s", err, out)
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package debian
 
 import (
@@ -8,7 +10,7 @@ import (
 // Rule: only what the security archive has, and has newer, holds a release up.
 func TestBehind(t *testing.T) {
 	if tool := Missing(); tool != "" {
-		t.Skipf("this computer has no %s", tool)
+		t.Fatalf("this computer has no %s", tool)
 	}
 	pins := []Pin{{Name: "hostapd", Version: "2:2.10-24", Arch: "arm64"}, {Name: "libc6", Version: "2.41-12+deb13u6", Arch: "arm64"}, {Name: "zlib1g", Version: "1", Arch: "arm64"}}
 	got, err := behindOf(t.Context(), pins, `

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier"
 )
 
 // watched lets a watch run for a time over a redhen that answers when alive says so, with
@@ -89,10 +90,7 @@ func TestAnyAnswerIsASignOfLife(t *testing.T) {
 
 // A program that was stopped does not hear a friendly word; it is found and ended all the same.
 func TestAStoppedProgramIsEnded(t *testing.T) {
-	sleep, err := exec.LookPath("sleep")
-	if err != nil {
-		t.Skip(err)
-	}
+	sleep := testtier.Tool(t, "sleep")
 	cmd := exec.Command(sleep, "600")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -119,27 +118,6 @@ func TestOtherDisksAreNotTouched(t *testing.T) {
 	f := disk(t, ImageSize)
 	if _, _, err := Grow(f, ImageSize); !errors.Is(err, ErrNotOurs) {
 		t.Errorf("an empty disk: %v, want ErrNotOurs", err)
-	}
-}
-
-// TestLinuxReadsTheTable asks the tool that people would ask.
-func TestLinuxReadsTheTable(t *testing.T) {
-	sfdisk, err := exec.LookPath("sfdisk")
-	if err != nil {
-		t.Skip("sfdisk is not installed")
-	}
-	f := disk(t, ImageSize)
-	if err := WriteTable(f, ARM64, ImageSize); err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.Command(sfdisk, "--dump", f.Name()).CombinedOutput()
-	if err != nil {
-		t.Fatalf("sfdisk: %v\n%s", err, out)
-	}
-	for part := BootPart; part <= DataPart; part++ {
-		if !strings.Contains(string(out), PartGUID(part)) {
-			t.Errorf("partition %d is missing:\n%s", part, out)
-		}
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package program_test
 
 import (
@@ -76,7 +78,7 @@ func TestDisksThatTakeNoProgram(t *testing.T) {
 		t.Errorf("an ordinary disk: %v", err)
 	}
 	if err := syscall.Mount("tmpfs", state, "tmpfs", syscall.MS_NOEXEC, "size=64k"); err != nil {
-		t.Skip("only root has a disk of its own:", err)
+		t.Fatal("only root has a disk of its own:", err)
 	}
 	defer syscall.Unmount(state, syscall.MNT_DETACH)
 	if err := f.CanTry(); !errors.Is(err, program.ErrNoExec) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package program_test
 
 import (
@@ -127,7 +129,7 @@ func TestProgramsOfAnotherUserAreNotRun(t *testing.T) {
 		t.Errorf("one's own: %v", err)
 	}
 	if err := os.Chown(state, 4717, 4717); err != nil {
-		t.Skip("only root gives a folder away:", err)
+		t.Fatal("only root gives a folder away:", err)
 	}
 	if err := program.CheckOwner(state); !errors.Is(err, program.ErrOwner) {
 		t.Errorf("got %v, want ErrOwner", err)

@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -33,7 +35,7 @@ const slowerThanBare = 1.5
 // loader, and compares the time to the first page. Ours makes its data partition at the
 // first start, so its card has been started before, as the bare one has nothing to make.
 func TestBesideBareGokrazy(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	bare := Config{Board: layout.AMD64, Disk: filepath.Join(t.TempDir(), "bare"), Dir: t.TempDir()}
 	bakeBare(t, bare.Disk)
 	ours := Config{Board: layout.AMD64, Disk: fresh(t), Dir: t.TempDir()}

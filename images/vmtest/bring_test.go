@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -11,12 +13,13 @@ import (
 	"testing"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier"
 )
 
 // TestAStickWithPhotosIsBroughtIn plugs a stick with 20 HEIC of 12 megapixels into a box with
 // half a gigabyte. Its keeper brings them in by the pages, and sees each. The stick stays as it was.
 func TestAStickWithPhotosIsBroughtIn(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	const photos = 20
 	stick := stickWithHEIC(t, photos)
@@ -53,9 +56,7 @@ func heicName(i int) string { return fmt.Sprintf("Grüße 20140713_1200%02d.HEIC
 func stickWithHEIC(t *testing.T, n int) string {
 	t.Helper()
 	for _, program := range []string{"ffmpeg", "heif-enc"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
-		}
+		testtier.Tool(t, program)
 	}
 	dir := t.TempDir()
 	stick, drawn, heic := filepath.Join(dir, "stick"), filepath.Join(dir, "drawn.jpg"), filepath.Join(dir, "drawn.heic")

@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -14,7 +16,7 @@ import (
 // TestPowerCutsDuringWrites cuts the power of a box ten times while a person writes, and
 // looks after each cut for every file that was answered as kept.
 func TestPowerCutsDuringWrites(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	c, m := claimed(t, Config{Direct: true})
 	const cuts = 10

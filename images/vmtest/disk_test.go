@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -20,8 +22,8 @@ import (
 // fresh card goes on with the one of two old ones that is chosen; so does that of a Raspberry Pi
 // with the disk of the PC.
 func TestTheDataMovesToADisk(t *testing.T) {
-	need(t, layout.AMD64, "all")
-	need(t, layout.ARM64, "all")
+	need(t, layout.AMD64)
+	need(t, layout.ARM64)
 	t.Parallel()
 	ssd := filepath.Join(t.TempDir(), "ssd")
 	if err := os.WriteFile(ssd, []byte(strings.Repeat("what an earlier owner left\n", 1<<16)), 0o600); err != nil {

@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -20,7 +22,7 @@ import (
 // off the card. Nobody is known to see that screen, so whoever is at home claims the box
 // without what stands there.
 func TestFlashedCardStarts(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "card.img")

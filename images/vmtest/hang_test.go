@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -13,7 +15,7 @@ import (
 // TestAHangIsEnded has a redhen hang that no update is about: it is started again, and the
 // box when that does not help; the next one knows why.
 func TestAHangIsEnded(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	u := updates{t: t, dir: t.TempDir()}
 	c := config(layout.AMD64, u.dir)

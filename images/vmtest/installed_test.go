@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -17,7 +19,7 @@ import (
 // file of images, under its hardened unit, and goes back from a bad one; and people go on
 // there when the house of the other one is dark.
 func TestAnInstalledBoxIsInTheCircle(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	disk := debian(t)
 	houses := town(t, 2)
 	mill, weir := houses[0], houses[1]
@@ -87,7 +89,7 @@ func debian(t *testing.T) (disk string) {
 	t.Helper()
 	for _, tool := range []string{"debootstrap", "mke2fs"} {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
-			t.Skipf("%s is not installed, or this is not root: make setup", tool)
+			t.Fatalf("%s is not installed, or this is not root: make setup", tool)
 		}
 	}
 	root, disk := filepath.Join(t.TempDir(), "root"), filepath.Join(t.TempDir(), "disk")

@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -17,7 +19,7 @@ import (
 // TestMemoryWithManySpaces has a box with half a gigabyte keep the spaces of a hundred
 // people: a third of its memory stays free, while it writes as well.
 func TestMemoryWithManySpaces(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	disk := fresh(t)
 	crowd(t, disk, 100)

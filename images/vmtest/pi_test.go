@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -13,7 +15,7 @@ import (
 // TestPiImageStartsByUEFI starts the very image of the Raspberry Pis in a virtual
 // machine, which has the processor and none of the chips. At last its cable moves to a USB adapter.
 func TestPiImageStartsByUEFI(t *testing.T) {
-	need(t, layout.ARM64, "all")
+	need(t, layout.ARM64)
 	t.Parallel()
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "disk")
@@ -40,7 +42,7 @@ func TestPiImageStartsByUEFI(t *testing.T) {
 // with its real card controller and USB. What it does not show: the firmware, and so
 // config.txt, tryboot, and Wi-Fi.
 func TestPiImageStartsOnAPi3(t *testing.T) {
-	need(t, layout.ARM64, "all")
+	need(t, layout.ARM64)
 	t.Parallel()
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "disk")

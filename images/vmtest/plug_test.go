@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -23,7 +25,7 @@ import (
 // the box write it onto a stick. Clara plugs that in, and takes it over in a browser with what
 // stands on the paper. That box was never told the time.
 func TestAGiftIsOnlyPluggedIn(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	houses := town(t, 3)
 	stick := blank(t)
 	mill := settle(t, houses[0], fresh(t), usb("", stick)...)
@@ -48,7 +50,7 @@ func TestAGiftIsOnlyPluggedIn(t *testing.T) {
 // TestTheCableComesLate: a gift that is switched on ten minutes before it gets its cable, and was
 // never told the time, joins by itself then.
 func TestTheCableComesLate(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel() // it sleeps most of the time
 	anna := friends(t)
 	settings, code := anna.gives("The Weir", "dora")

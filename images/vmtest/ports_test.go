@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -17,7 +19,7 @@ import (
 // TestAnyPortCounts starts a PC with two ports that was shut down years ago. Its cable comes late,
 // into the second port, and moves to the first; then both have one, and one goes.
 func TestAnyPortCounts(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	disk := fresh(t)
 	shutDownAt(t, disk, "2020-02-02T12:00:00Z")

@@ -1,3 +1,5 @@
+//go:build night
+
 package vmtest
 
 import (
@@ -21,7 +23,7 @@ func TestUpdatesGoOn(t *testing.T) {
 	t.Parallel()
 	for _, b := range layout.Boards() {
 		t.Run(b.Arch(), func(t *testing.T) {
-			need(t, b, "all")
+			need(t, b)
 			t.Parallel()
 			u := updates{t: t, dir: t.TempDir(), board: b}
 			m := u.boxWith(image(t, b))
@@ -42,7 +44,7 @@ const firstRelease = "68d5f35"
 // TestACardOfTheFirstReleaseComesAlong bakes that image from git, and takes it past the second
 // update, which it could not start.
 func TestACardOfTheFirstReleaseComesAlong(t *testing.T) {
-	need(t, layout.AMD64, "all")
+	need(t, layout.AMD64)
 	t.Parallel()
 	u, module := updates{t: t, dir: t.TempDir()}, t.TempDir()
 	must(t, exec.Command("git", "clone", "--quiet", "--no-checkout", "../..", module))

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package vmtest
 
 import (
@@ -17,6 +19,7 @@ import (
 
 	"redhen/images/bake"
 	"redhen/images/layout"
+	"redhen/provision/testtier"
 )
 
 // Card size, patience and password of the tests.
@@ -27,15 +30,11 @@ const (
 	password   = "three brown hens in a row"
 )
 
-// need skips a test that wants more than was asked for: "smoke" or "all" in REDHEN_VM.
-func need(t *testing.T, b layout.Board, what string) {
+// need fails the test if a program is missing that the board's virtual machine needs.
+func need(t *testing.T, b layout.Board) {
 	t.Helper()
-	asked := os.Getenv("REDHEN_VM")
-	if asked != "all" && asked != what {
-		t.Skip("virtual machines were not asked for: make smoke, make test-vm")
-	}
 	if tool := Missing(b); tool != "" {
-		t.Skipf("%s is not installed: make setup", tool)
+		t.Fatalf("%s is not installed: make setup", tool)
 	}
 }
 
@@ -47,7 +46,7 @@ func signer() ed25519.PrivateKey {
 // config is how the tests bake. The smoke alone, which everybody waits for, goes without
 // what it does not look at.
 func config(b layout.Board, out string) bake.Config {
-	return bake.Config{Board: b, Module: "../..", Out: out, Release: "test", Number: testNumber, Key: signer(), Plain: os.Getenv("REDHEN_VM") == "smoke"}
+	return bake.Config{Board: b, Module: "../..", Out: out, Release: "test", Number: testNumber, Key: signer(), Plain: !testtier.Night}
 }
 
 // oven is what was baked in a run of the tests, below one folder.
@@ -241,7 +240,7 @@ func has(t *testing.T, m *Machine, name, body string) {
 // two, is plugged in where no clock was ever set: it joins by itself and is taken over with the
 // code on the paper, and a first photo is there after the power was cut.
 func TestSmoke(t *testing.T) {
-	need(t, layout.AMD64, "smoke")
+	need(t, layout.AMD64)
 	anna := friends(t)
 	settings, code := anna.gives("Oak Wood", "clara")
 	disk := fresh(t)

@@ -1,3 +1,5 @@
+//go:build night
+
 package wifilab
 
 import (
@@ -29,13 +31,9 @@ type lab struct {
 // startLab bakes an image, and starts its box in the street.
 func startLab(t *testing.T) *lab {
 	t.Helper()
-	asked := os.Getenv("REDHEN_VM")
-	if asked != "all" && asked != "wifi" {
-		t.Skip("virtual machines were not asked for: make test-vm")
-	}
 	for _, missing := range []string{vmtest.Missing(layout.AMD64), debian.Missing()} {
 		if missing != "" {
-			t.Skipf("%s is not installed: make setup", missing)
+			t.Fatalf("%s is not installed: make setup", missing)
 		}
 	}
 	cache, err := os.UserCacheDir()

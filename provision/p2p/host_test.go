@@ -5,11 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	ma "github.com/multiformats/go-multiaddr"
+
 	"redhen/provision/ident"
+	"redhen/provision/p2p/netaddr"
 )
 
 // A new box knows its inviter only; the others it learns from it.
@@ -27,15 +32,25 @@ func TestAddressesTravelThroughAThirdBox(t *testing.T) {
 	waitDirect(t, c, a)
 }
 
-// Tunnels need many streams at once; libp2p's defaults stop at 64 or 256.
+// Tunnels need many streams at once, and libp2p's default limit is 64. Over QUIC, libp2p allows 256
+// per connection and has no option to raise that; the link's own protocols use a few of them.
 func TestManyStreamsAtOnce(t *testing.T) {
+	t.Run("TCP", func(t *testing.T) { openStreams(t, netaddr.QUIC, 400) })
+	t.Run("QUIC", func(t *testing.T) { openStreams(t, netaddr.TCP, 240) })
+}
+
+// openStreams opens n streams between two hosts that do not listen on the transport that without
+// names. With both transports, the machine's load decides which one connects first.
+func openStreams(t *testing.T, without func(netip.AddrPort) ma.Multiaddr, n int) {
 	a, b := testHost(t, Config{}), testHost(t, Config{})
+	for _, h := range []*Host{a, b} {
+		h.h.Network().(*swarm.Swarm).ListenClose(without(netip.AddrPortFrom(loopback, uint16(h.Port()))))
+	}
 	b.Handle("/test/echo/1", Members, echoHandler)
 	circle(t, a, b)
 	run(t, a)
 	run(t, b)
 	waitDirect(t, a, b)
-	const n = 400
 	var streams []Stream
 	for range n {
 		s, err := a.Open(t.Context(), b.Self(), "/test/echo/1")

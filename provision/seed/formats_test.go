@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"redhen/provision/testtier"
 )
 
 const pmk = "0123456789abcdef0123456789ABCDEF0123456789abcdef0123456789abcdef"
@@ -290,7 +292,15 @@ func TestRedhenTOMLIsForgiving(t *testing.T) {
 }
 
 // Each of these once kept a decoder busy for seconds or minutes.
-func TestNonsenseIsRefusedAtOnce(t *testing.T) {
+func TestNonsenseIsRefusedAtOnce(t *testing.T) { refuseNonsense(t) }
+
+func BenchmarkNonsense(b *testing.B) {
+	for b.Loop() {
+		refuseNonsense(b)
+	}
+}
+
+func refuseNonsense(t testing.TB) {
 	start := time.Now()
 	for _, in := range []string{
 		strings.Repeat("a={", MaxFile/3), "a=" + strings.Repeat("[", MaxFile-2), strings.Repeat("a.", MaxFile/2-2) + "a=1",
@@ -300,9 +310,7 @@ func TestNonsenseIsRefusedAtOnce(t *testing.T) {
 		}
 	}
 	ParseNetworkConfig([]byte("wifis:\n w:\n  access-points:\n" + strings.Repeat("   \"\\x41\": {}\n", MaxFile/16)))
-	if took := time.Since(start); took > 20*time.Second {
-		t.Errorf("took %v", took)
-	}
+	testtier.Limit(t, "refusal", time.Since(start), 20*time.Second)
 	ruler := "# " + strings.Repeat(".", 200) + "[[[[\nhouse = \"Mill\"\n"
 	if s, problems := ParseRedhen([]byte(ruler)); s.House != "Mill" || len(problems) != 0 {
 		t.Errorf("a ruler: %v, %v", s, problems)

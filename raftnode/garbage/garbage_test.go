@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/chunk"
 	"redhen/raftnode/vfs/vfstest"
 )
@@ -248,7 +249,7 @@ func (w *world) run(steps int) error {
 // running time; and in the end all garbage goes.
 func TestOnlyGarbageGoes(t *testing.T) {
 	removed, seeds := 0, uint64(120)
-	if testing.Short() {
+	if !testtier.Long {
 		seeds = 12
 	}
 	for seed := range seeds {

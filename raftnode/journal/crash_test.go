@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/provision/testtier"
 	"redhen/provision/wire"
 	"redhen/raftnode/vfs"
 	"redhen/raftnode/vfs/vfstest"
@@ -136,7 +137,7 @@ func crash(t *testing.T, seed uint64, rounds int) {
 // operation, in its order; what was lost once never comes back.
 func TestConfirmedWritesSurvivePowerCuts(t *testing.T) {
 	seeds := uint64(15)
-	if testing.Short() {
+	if !testtier.Long {
 		seeds = 3
 	}
 	for seed := range seeds {
@@ -238,7 +239,7 @@ func TestEveryOperationMayFail(t *testing.T) {
 
 func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
 	step := int64(vfstest.Sector)
-	if testing.Short() {
+	if !testtier.Long {
 		step *= 9
 	}
 	for room := int64(0); room < 40*vfstest.Sector; room += step {

@@ -12,12 +12,13 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/chunk"
 )
 
 func TestReaderKeepsTheRulesOfIO(t *testing.T) {
 	for _, n := range []int{0, 5, InlineMax + 1, 2*chunk.Size + 9} {
-		if testing.Short() && n > chunk.Size {
+		if !testtier.Long && n > chunk.Size {
 			continue
 		}
 		m, want := newMemory(), random(n)

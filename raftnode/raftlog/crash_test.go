@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/vfs"
 	"redhen/raftnode/vfs/vfstest"
 )
@@ -16,7 +17,7 @@ const steps = 30
 
 // seeds returns n, or n times what REDHEN_TORTURE says.
 func seeds(n uint64) uint64 {
-	if testing.Short() {
+	if !testtier.Long {
 		return 1
 	}
 	if more, err := strconv.ParseUint(os.Getenv("REDHEN_TORTURE"), 10, 16); err == nil {
@@ -27,7 +28,7 @@ func seeds(n uint64) uint64 {
 
 // stride is from one operation at which a fault happens to the next.
 func stride() int {
-	if testing.Short() {
+	if !testtier.Long {
 		return 7
 	}
 	return 1

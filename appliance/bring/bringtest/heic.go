@@ -10,15 +10,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"redhen/provision/testtier"
 )
 
 // HEIC writes n photos into a folder, made from so many different pictures that libheif's heif-enc
-// encodes; without that program the test is skipped. No two have the same bytes.
+// encodes. No two have the same bytes.
 func HEIC(t testing.TB, dir string, n, different, width, height int) {
 	t.Helper()
-	if _, err := exec.LookPath("heif-enc"); err != nil {
-		t.Skip(err)
-	}
+	testtier.Tool(t, "heif-enc")
 	for first := range different {
 		b, err := encoded(t.TempDir(), picture(first, width, height))
 		for i := first; i < n && err == nil; i += different {

@@ -1,3 +1,5 @@
+//go:build long
+
 package ntfs
 
 import (
@@ -15,7 +17,7 @@ import (
 // made returns an image that the programs of NTFS-3G wrote, and its files.
 func made(t testing.TB) (image string, files map[string][]byte) {
 	if _, err := exec.LookPath("ntfscp"); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	image, one := filepath.Join(dir, "disk"), filepath.Join(dir, "file")

@@ -1,3 +1,5 @@
+//go:build bench
+
 package bench
 
 import (
@@ -18,7 +20,7 @@ import (
 )
 
 var (
-	program = flag.String("program", "", "the redhen that is measured; without one nothing is")
+	program = flag.String("program", "", "the redhen that is measured")
 	serve   = flag.String("serve", "", "be the plain file server of this folder")
 )
 
@@ -39,18 +41,18 @@ func TestMain(m *testing.M) {
 	os.Exit(homes.Main(m.Run))
 }
 
-// needs skips a measurement that was not asked for, and ends one that cannot be made.
+// needs fails a measurement that cannot be made.
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	if *program == "" {
-		t.Skip("figures take a quiet machine and a quarter of an hour: make bench")
+		t.Fatal("-program is missing; make bench runs these")
 	}
 	if why := homes.Missing(); why != "" {
 		t.Fatal(why)
 	}
 	for _, p := range programs {
 		if _, err := exec.LookPath(p); err != nil {
-			t.Fatalf("%s is not installed: .ci/setup bench", p)
+			t.Fatalf("%s is not installed: make setup-night", p)
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -27,7 +29,7 @@ type address struct {
 	jar   http.CookieJar // nil: the programs' own cookies pass
 }
 
-func newAddress(t *testing.T, to *child.Box) *address {
+func newAddress(t testing.TB, to *child.Box) *address {
 	a := &address{}
 	a.leadTo(to)
 	a.Server = httptest.NewServer(&httputil.ReverseProxy{Rewrite: a.pass, ModifyResponse: a.passBack, ErrorLog: log.New(io.Discard, "", 0)})

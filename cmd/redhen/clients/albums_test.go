@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -16,17 +18,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
 )
 
 // host is the keeper anna at the pages of her box.
 type host struct {
-	t       *testing.T
+	t       testing.TB
 	at      string
 	browser *http.Client
 	mia     string // the account of the person
 }
 
-func (c *circle) host(t *testing.T) *host {
+func (c *circle) host(t testing.TB) *host {
 	jar, _ := cookiejar.New(nil) // never fails
 	h := &host{t: t, at: c.boxes[0].URL(), browser: &http.Client{Jar: jar, Timeout: patience}}
 	h.sends("/login", url.Values{"login": {"anna"}, "password": {password}})
@@ -82,7 +86,6 @@ func (h *host) allows(people, was, may string) {
 // TestAlbums has two people at two houses keep one album in step, and use it by WebDAV.
 func TestAlbums(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	for _, program := range []string{"nextcloudcmd", "owncloudcmd"} {
 		t.Run(program, func(t *testing.T) { c.syncAnAlbum(t, program) })
@@ -91,10 +94,12 @@ func TestAlbums(t *testing.T) {
 	t.Run("a site", c.site)
 	t.Run("a site that is read", c.siteWhileItIsRead)
 	t.Run("alone", c.albumAtAHouseAlone)
-	t.Run("a hundred", c.aHundredAlbums)
+	t.Run("a hundred", func(t *testing.T) { c.aHundredAlbums(t) })
 }
 
-func (c *circle) syncAnAlbum(t *testing.T, program string) {
+func BenchmarkHundredAlbums(b *testing.B) { newCircle(b, 3).aHundredAlbums(b) }
+
+func (c *circle) syncAnAlbum(t testing.TB, program string) {
 	h := c.host(t)
 	people := h.shows("Fest & " + program)
 	dir := "Fest & " + program + " (anna)"
@@ -195,16 +200,16 @@ func (c *circle) albumByWebDAV(t *testing.T) {
 		}
 	}
 	script := "ls\nput " + egg + " mia/egg.txt\ncopy mia/egg.txt \"Trip- Rome/one.txt\"\nmove mia/egg.txt \"Trip- Rome/two.txt\"\nrmcol \"Trip- Rome\"\nquit\n"
-	out, err := do(t, home, script, has(t, "cadaver"), c.boxes[0].URL()+"/dav/")
+	out, err := do(t, home, script, testtier.Tool(t, "cadaver"), c.boxes[0].URL()+"/dav/")
 	if err != nil || strings.Count(out, "failed") != 1 || !strings.Contains(out, "403") || !strings.Contains(out, "mia (") {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	hidden, _ := do(t, home, c.secret, has(t, "rclone"), "obscure", "-") // a wrong one shows
+	hidden, _ := do(t, home, c.secret, testtier.Tool(t, "rclone"), "obscure", "-") // a wrong one shows
 	rclone := func(command, root string, args ...string) string {
 		t.Helper()
 		remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[0].URL()+root, person, strings.TrimSpace(hidden))
-		out, err := do(t, home, "", has(t, "rclone"), slices.Concat([]string{command, "--retries", "1"}, args, []string{remote})...)
+		out, err := do(t, home, "", testtier.Tool(t, "rclone"), slices.Concat([]string{command, "--retries", "1"}, args, []string{remote})...)
 		if err != nil {
 			t.Fatal(err, out)
 		}
@@ -263,7 +268,8 @@ func (c *circle) albumAtAHouseAlone(t *testing.T) {
 	}
 }
 
-func (c *circle) aHundredAlbums(t *testing.T) {
+func (c *circle) aHundredAlbums(t testing.TB) {
+	c.awaitSafe(0) // two boxes may have just restarted, and a new album needs a quorum
 	h := c.host(t)
 	for i := range 100 {
 		h.shows(fmt.Sprint("Year ", 1927+i))
@@ -281,8 +287,9 @@ func (c *circle) aHundredAlbums(t *testing.T) {
 	for _, cookie := range l.jar.Cookies(l.box) {
 		bytes += len(cookie.String()) + 2
 	}
-	t.Logf("a hundred albums: the top folder after %v, %d bytes of cookies", took, bytes)
-	if strings.Count(list, "<d:displayname>Year ") != 100 || took > time.Second || bytes > 4000 {
-		t.Errorf("want all within a second, and at most 4,000 bytes:\n%.2000s", list)
+	testtier.Limit(t, "top folder", took, time.Second)
+	t.Logf("a hundred albums: %d bytes of cookies", bytes)
+	if strings.Count(list, "<d:displayname>Year ") != 100 || bytes > 4000 {
+		t.Errorf("want all, and at most 4,000 bytes:\n%.2000s", list)
 	}
 }

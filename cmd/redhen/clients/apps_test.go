@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -17,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/api"
+	"redhen/provision/testtier"
 )
 
 // madeAt is the time of the file that is drawn from a seed.
@@ -25,7 +28,6 @@ func madeAt(seed uint64) time.Time { return time.Unix(1_000_000_000+int64(seed)*
 // TestApps has the programs of Nextcloud and ownCloud, and rclone, use three houses; then two of those are lost.
 func TestApps(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	t.Run("together", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T){
@@ -40,11 +42,13 @@ func TestApps(t *testing.T) {
 			t.Run(name, test)
 		}
 	})
-	t.Run("fire", c.appsInAFire)
+	t.Run("fire", func(t *testing.T) { c.appsInAFire(t) })
 }
 
+func BenchmarkSyncAfterFire(b *testing.B) { newCircle(b, 3).appsInAFire(b) }
+
 // twoLaptops keeps one folder in step at two houses.
-func (c *circle) twoLaptops(t *testing.T, program string) {
+func (c *circle) twoLaptops(t testing.TB, program string) {
 	c.make(t, program)
 	a, b := c.laptop(t, program, 0, program), c.laptop(t, program, 1, program)
 	both := func(what string) (up, down requests) {
@@ -103,8 +107,8 @@ func (c *circle) twoLaptops(t *testing.T, program string) {
 }
 
 // rcloneAs sends a folder to one house, and fetches it from another.
-func (c *circle) rcloneAs(t *testing.T, vendor, root string) {
-	rclone, src := has(t, "rclone"), c.laptop(t, "nextcloudcmd", 0, "") // for its folder
+func (c *circle) rcloneAs(t testing.TB, vendor, root string) {
+	rclone, src := testtier.Tool(t, "rclone"), c.laptop(t, "nextcloudcmd", 0, "") // for its folder
 	hidden, err := do(t, src.home, c.secret, rclone, "obscure", "-")
 	src.must(err)
 	at := func(i int) string {
@@ -135,7 +139,7 @@ func (c *circle) rcloneAs(t *testing.T, vendor, root string) {
 }
 
 // app asks box i as an app does.
-func (c *circle) app(t *testing.T, i int, login, secret, method, path string) (code int, text string) {
+func (c *circle) app(t testing.TB, i int, login, secret, method, path string) (code int, text string) {
 	t.Helper()
 	r, _ := http.NewRequestWithContext(c.ctx, method, c.boxes[i].URL()+path, nil) // the address is good
 	r.SetBasicAuth(login, secret)
@@ -198,7 +202,7 @@ func (c *circle) listAsText(t *testing.T) {
 }
 
 // appsInAFire burns the house behind the address; then the address leads to a house that is alone, and lacks a photo.
-func (c *circle) appsInAFire(t *testing.T) {
+func (c *circle) appsInAFire(t testing.TB) {
 	c.make(t, "fire")
 	l := c.laptop(t, "nextcloudcmd", 0, "fire")
 	l.write("a.jpg", 1, 100_000)
@@ -210,9 +214,9 @@ func (c *circle) appsInAFire(t *testing.T) {
 	burnt := time.Now()
 	l.leadTo(c.boxes[1])
 	asked := l.goOn()
-	t.Logf("the sync went on %.1f s after the fire", time.Since(burnt).Seconds())
-	if took := time.Since(burnt); took > 15*time.Second || asked.transfers() != 0 {
-		t.Errorf("the sync went on after %v, want 15 s and no bytes: %q", took, asked)
+	testtier.Limit(t, "sync resumed", time.Since(burnt), 15*time.Second)
+	if asked.transfers() != 0 {
+		t.Errorf("the sync transferred files again: %q", asked)
 	}
 
 	l.write("c.jpg", 3, 100_000)
@@ -238,7 +242,6 @@ func (c *circle) appsInAFire(t *testing.T) {
 // laptop has the only copy, and sends it again, whether the app was closed in between or not.
 func TestAnOpenAppGoesOnAtAHouseAlone(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	var laptops []*laptop
 	for _, name := range []string{"open", "closed"} {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -10,14 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
 
 // TestCalendarsAndContacts has vdirsyncer keep what khal and khard write in step at two houses, given only their bare addresses.
 func TestCalendarsAndContacts(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for _, name := range []string{"vdirsyncer", "khal", "khard"} {
-		has(t, name)
+		testtier.Tool(t, name)
 	}
 	c := newCircle(t, 2)
 	a, b := c.desk(t, 0), c.desk(t, 1)
@@ -49,12 +51,12 @@ func TestCalendarsAndContacts(t *testing.T) {
 
 // desk is a computer with the three programs. They keep a file for each event and card, in a folder for each collection.
 type desk struct {
-	t         *testing.T
+	t         testing.TB
 	dir, home string
 }
 
 // desk sets one up for box i, and has it find the person's calendars and address books there.
-func (c *circle) desk(t *testing.T, i int) *desk {
+func (c *circle) desk(t testing.TB, i int) *desk {
 	d := &desk{t, t.TempDir(), t.TempDir()}
 	pairs := fmt.Sprintf("[general]\nstatus_path = %q\n", filepath.Join(d.home, "status"))
 	for _, p := range [][3]string{{"calendars", "caldav", ".ics"}, {"contacts", "carddav", ".vcf"}} {
@@ -97,7 +99,7 @@ func (d *desk) must(err error) {
 
 func (d *desk) run(stdin, program string, args ...string) string {
 	d.t.Helper()
-	out, err := do(d.t, d.home, stdin, has(d.t, program), args...)
+	out, err := do(d.t, d.home, stdin, testtier.Tool(d.t, program), args...)
 	if err != nil {
 		d.t.Fatalf("%s %s: %v\n%s", program, args[0], err, child.LastLines(out, 25))
 	}

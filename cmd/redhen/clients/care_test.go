@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -11,13 +13,14 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/appliance/status"
+	"redhen/cmd/redhen/child"
 )
 
 // redhen runs the command at a box, and returns what a person reads.
 func (c *circle) redhen(i int, stdin string, args ...string) (string, error) {
 	ctx, end := context.WithTimeout(c.ctx, 2*patience)
 	defer end()
-	cmd := exec.CommandContext(ctx, os.Getenv(program), append([]string{"--state", c.boxes[i].Dir}, args...)...)
+	cmd := exec.CommandContext(ctx, os.Getenv(child.ProgramVariable), append([]string{"--state", c.boxes[i].Dir}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -64,7 +67,6 @@ func (e errNot) Error() string { return "not in " + string(e) }
 // people carry on.
 func TestDrillCommand(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	out, err := c.redhen(0, password+"\n", "drill", "Oak Street", "--keeper", "anna")
 	if err != nil || !strings.Contains(out, "Oak Street played dead for a minute, and people carried on at hen and wren: log in, read and write. It is back by itself. Nothing is lost.") {
@@ -86,7 +88,6 @@ func TestDrillCommand(t *testing.T) {
 // house that plays dead comes back all the same.
 func TestADrillEndsByItself(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	begun := time.Now()
 	_, err := c.boxes[2].Drill(c.ctx, api.DrillOrder{House: houseNames()[0], Keeper: "cleo", Password: password}, func(s api.DrillStep) {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -17,42 +19,7 @@ import (
 	"redhen/cmd/redhen/child"
 )
 
-// program is the variable of the environment that holds the path of redhen.
-const program = "REDHEN_TEST_PROGRAM"
-
-func TestMain(m *testing.M) { os.Exit(runTests(m)) }
-
-// runTests builds redhen once for all tests, unless the environment has one.
-func runTests(m *testing.M) int {
-	if os.Getenv(program) != "" {
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "redhen-clients-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	var flags []string
-	if raced {
-		flags = []string{"-race"}
-	}
-	path, err := child.Build(dir, flags...)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	os.Setenv(program, path)
-	return m.Run()
-}
-
-// long skips what takes longer than the quick run has.
-func long(t *testing.T) {
-	t.Helper()
-	if raced || testing.Short() {
-		t.Skip("this takes longer than the quick run has: make clients runs it")
-	}
-}
+func TestMain(m *testing.M) { os.Exit(child.WithProgram(m.Run)) }
 
 // Patience with slow machines. Tests that state a bound have one of their own.
 const (
@@ -70,7 +37,7 @@ const (
 
 // circle is a circle of boxes on this machine, each in a house of its own.
 type circle struct {
-	t     *testing.T
+	t     testing.TB
 	ctx   context.Context // ends with the test, or a while before go test runs out of time
 	dir   string
 	boxes []*child.Box
@@ -84,7 +51,7 @@ func houseNames() []string { return []string{"Mill Lane", "Oak Street", "Elm Roa
 func boxNames() []string { return []string{"hen", "finch", "wren"} }
 
 // newCircle founds a circle of n boxes and waits until it says that all is safe.
-func newCircle(t *testing.T, n int) *circle {
+func newCircle(t testing.TB, n int) *circle {
 	t.Helper()
 	c := newBoxes(t, t.TempDir(), n)
 	c.found()
@@ -93,12 +60,12 @@ func newCircle(t *testing.T, n int) *circle {
 }
 
 // newBoxes starts fresh boxes with states below dir.
-func newBoxes(t *testing.T, dir string, n int) *circle {
+func newBoxes(t testing.TB, dir string, n int) *circle {
 	t.Helper()
 	c := &circle{t: t, ctx: untilLate(t), dir: dir, boxes: make([]*child.Box, n)}
 	t.Cleanup(c.end)
 	for i := range n {
-		b, err := child.New(c.ctx, os.Getenv(program), dir, fmt.Sprint("box-", i+1))
+		b, err := child.New(c.ctx, os.Getenv(child.ProgramVariable), dir, fmt.Sprint("box-", i+1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,9 +75,13 @@ func newBoxes(t *testing.T, dir string, n int) *circle {
 }
 
 // untilLate is the context of a test that ends early enough to say where the test is.
-func untilLate(t *testing.T) context.Context {
+func untilLate(t testing.TB) context.Context {
 	t.Helper()
-	deadline, ok := t.Deadline()
+	test, ok := t.(*testing.T)
+	if !ok {
+		return t.Context()
+	}
+	deadline, ok := test.Deadline()
 	if !ok {
 		return t.Context()
 	}
@@ -243,25 +214,15 @@ func (c *circle) wait(what string, try func(context.Context) error) {
 // says is what a person reads who asks a box by the command line.
 func (c *circle) says(i int) string {
 	c.t.Helper()
-	out, err := exec.CommandContext(c.ctx, os.Getenv(program), "--state", c.boxes[i].Dir, "status").CombinedOutput()
+	out, err := exec.CommandContext(c.ctx, os.Getenv(child.ProgramVariable), "--state", c.boxes[i].Dir, "status").CombinedOutput()
 	if err != nil {
 		c.t.Fatalf("redhen status: %v\n%s", err, out)
 	}
 	return string(out)
 }
 
-// has returns the path of a program of this machine, or skips the test.
-func has(t *testing.T, name string) string {
-	t.Helper()
-	p, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed on this machine: what it would prove is not proved here", name)
-	}
-	return p
-}
-
 // do runs a program in an empty home directory, and returns what it prints.
-func do(t *testing.T, home, stdin, name string, args ...string) (string, error) {
+func do(t testing.TB, home, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, end := context.WithTimeout(untilLate(t), runPatience)
 	defer end()

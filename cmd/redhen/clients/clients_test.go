@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -23,6 +25,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
 
 // TestRealClients has real programs use a circle of three houses, each at another
@@ -49,8 +52,8 @@ var (
 	litmusFailure = regexp.MustCompile(`(?m)^.*(FAIL|WARNING).*$`)
 )
 
-func (c *circle) litmus(t *testing.T) {
-	out, err := do(t, t.TempDir(), "", has(t, "litmus"), "-k", davURL(c.boxes[0])+"/", person, c.secret)
+func (c *circle) litmus(t testing.TB) {
+	out, err := do(t, t.TempDir(), "", testtier.Tool(t, "litmus"), "-k", davURL(c.boxes[0])+"/", person, c.secret)
 	goals := litmusGoals()
 	seen := 0
 	for _, m := range litmusSummary.FindAllStringSubmatch(out, -1) {
@@ -74,9 +77,9 @@ func (c *circle) litmus(t *testing.T) {
 }
 
 // rcloneAt returns a function that runs rclone with "box:" as the person's files at a box.
-func (c *circle) rcloneAt(t *testing.T, i int) func(args ...string) (string, error) {
+func (c *circle) rcloneAt(t testing.TB, i int) func(args ...string) (string, error) {
 	t.Helper()
-	rclone, home := has(t, "rclone"), t.TempDir()
+	rclone, home := testtier.Tool(t, "rclone"), t.TempDir()
 	hidden, err := do(t, home, c.secret, rclone, "obscure", "-")
 	if err != nil {
 		t.Fatal(hidden, err)
@@ -94,11 +97,8 @@ func (c *circle) rcloneAt(t *testing.T, i int) func(args ...string) (string, err
 
 // oddTree writes files with names that programs stumble over, many small ones and
 // a large one, below dir. It returns how many.
-func oddTree(t *testing.T, dir string) (files int) {
+func oddTree(t testing.TB, dir string) (files int) {
 	small, large := 1000, int64(64<<20)
-	if raced || testing.Short() {
-		small, large = 100, 5<<20
-	}
 	sizes := map[string]int64{
 		"large.bin": large, "empty": 0, " begins with a space.txt": 11, "two  spaces .txt": 12,
 		"Gr\u00fc\u00dfe & mehr/\u00e9t\u00e9 composed.txt":     13,
@@ -133,7 +133,7 @@ func oddTree(t *testing.T, dir string) (files int) {
 	return len(sizes)
 }
 
-func (c *circle) rclone(t *testing.T) {
+func (c *circle) rclone(t testing.TB) {
 	rclone, there := c.rcloneAt(t, 1), c.rcloneAt(t, 2)
 	src, back := t.TempDir(), t.TempDir()
 	files := oddTree(t, src)
@@ -165,7 +165,7 @@ func (c *circle) rclone(t *testing.T) {
 }
 
 // folder hashes all files below dir, by their names as a box keeps them.
-func folder(t *testing.T, dir string) map[string]sum {
+func folder(t testing.TB, dir string) map[string]sum {
 	t.Helper()
 	all := map[string]sum{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -185,7 +185,7 @@ func folder(t *testing.T, dir string) map[string]sum {
 // lookalikes writes files whose names differ only in case or in how an accent is
 // composed: a space holds one of them, the others are refused, and the rest of a
 // folder that a program synchronises arrives.
-func (c *circle) lookalikes(t *testing.T) {
+func (c *circle) lookalikes(t testing.TB) {
 	c.make(t, "lookalikes")
 	first := c.put(0, "lookalikes/Readme.txt", 100, 1000)
 	for i, name := range []string{"README.TXT", "readme.txt"} {
@@ -224,7 +224,7 @@ func drawnSum(seed uint64, n int64) sum {
 }
 
 // make makes a folder.
-func (c *circle) make(t *testing.T, dir string) {
+func (c *circle) make(t testing.TB, dir string) {
 	t.Helper()
 	if a, err := c.dav(c.ctx, 0, "MKCOL", dir, nil); err != nil || a.code != http.StatusCreated {
 		t.Fatal("MKCOL", dir, a, err)
@@ -239,8 +239,8 @@ func (c *circle) make(t *testing.T, dir string) {
 	})
 }
 
-func (c *circle) cadaver(t *testing.T) {
-	cadaver, home := has(t, "cadaver"), t.TempDir()
+func (c *circle) cadaver(t testing.TB) {
+	cadaver, home := testtier.Tool(t, "cadaver"), t.TempDir()
 	host, _, _ := strings.Cut(strings.TrimPrefix(c.boxes[2].URL(), "http://"), ":")
 	// Their own password, as people type it into a file manager, not one made for programs.
 	netrc := fmt.Sprintf("machine %s login %s password %q\n", host, person, password)
@@ -267,8 +267,8 @@ func (c *circle) cadaver(t *testing.T) {
 }
 
 // curl logs in by Digest, as Windows does, and uses what browsers and players use.
-func (c *circle) curl(t *testing.T) {
-	curl, home := has(t, "curl"), t.TempDir()
+func (c *circle) curl(t testing.TB) {
+	curl, home := testtier.Tool(t, "curl"), t.TempDir()
 	file, other := filepath.Join(home, "f"), filepath.Join(home, "g")
 	for name, digits := range map[string]string{file: "0123456789", other: "9876543210"} {
 		if err := os.WriteFile(name, []byte(strings.Repeat(digits, 300_000)), 0o600); err != nil {
@@ -320,8 +320,8 @@ func (c *circle) curl(t *testing.T) {
 }
 
 // davfs mounts the files of the person as a folder of this machine, where that is possible.
-func (c *circle) davfs(t *testing.T) {
-	has(t, "mount.davfs")
+func (c *circle) davfs(t testing.TB) {
+	testtier.Tool(t, "mount.davfs")
 	home, err := os.MkdirTemp("", "redhen-davfs-") // davfs2 uses an account of its own
 	if err != nil {
 		t.Fatal(err)
@@ -342,7 +342,7 @@ func (c *circle) davfs(t *testing.T) {
 	}
 	out, err := do(t, home, "", "mount.davfs", davURL(c.boxes[1])+"/", at, "-o", "conf="+filepath.Join(home, "config"))
 	if err != nil {
-		t.Skipf("WebDAV folders cannot be mounted on this machine: what davfs2 would prove is not proved here: %v %s", err, strings.TrimSpace(out))
+		t.Fatalf("WebDAV folders cannot be mounted on this machine: %v %s", err, strings.TrimSpace(out))
 	}
 	mounted := true
 	unmount := func() {
@@ -369,7 +369,7 @@ func (c *circle) davfs(t *testing.T) {
 }
 
 // useMounted does below dir what people do with files.
-func (c *circle) useMounted(t *testing.T, dir string) {
+func (c *circle) useMounted(t testing.TB, dir string) {
 	t.Helper()
 	big, err := io.ReadAll(drawn(7, 5<<20))
 	if err != nil {
@@ -406,7 +406,7 @@ func saveAgain(file string) error {
 }
 
 // restart ends all boxes in good order and starts them: everything is there, at every box.
-func (c *circle) restart(t *testing.T) {
+func (c *circle) restart(t testing.TB) {
 	c.awaitSafe(0)
 	before := c.tree(0, "")
 	if len(before) < 100 {

@@ -1,10 +1,11 @@
+//go:build night
+
 package clients
 
 import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,17 +23,12 @@ import (
 	"redhen/cmd/redhen/child"
 )
 
-var wrongClocks = flag.Bool("clocks", false, "try real boxes with wrong clocks; everything is compiled once more")
-
 // clockFile is the variable of the environment that names a file of eight bytes: the seconds
 // that testdata/wrong.go, as a part of package time, adds to the clock on the wall.
 const clockFile = "REDHEN_TEST_CLOCK"
 
 // withClocks has the test run a redhen whose clock can be set, and leaves that of the machine alone.
-func withClocks(t *testing.T) {
-	if !*wrongClocks {
-		t.Skip("-clocks runs it")
-	}
+func withClocks(t testing.TB) {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	noError(t, err)
 	dir, src := t.TempDir(), filepath.Join(strings.TrimSpace(string(root)), "src", "time")
@@ -47,10 +43,10 @@ func withClocks(t *testing.T) {
 	noError(t, os.WriteFile(dir+"/overlay", overlay, 0o600))
 	path, err := child.Build(dir, "-overlay", dir+"/overlay")
 	noError(t, err)
-	t.Setenv(program, path)
+	t.Setenv(child.ProgramVariable, path)
 }
 
-func noError(t *testing.T, err error) {
+func noError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -68,11 +64,11 @@ func (c *circle) setClock(i int, to time.Time) {
 }
 
 // boxesAt starts a fresh box for each clock.
-func boxesAt(t *testing.T, clocks ...time.Time) *circle {
+func boxesAt(t testing.TB, clocks ...time.Time) *circle {
 	c := newBoxes(t, t.TempDir(), 0)
 	for i, at := range clocks {
 		c.setClock(i, at)
-		b, err := child.New(c.ctx, os.Getenv(program), c.dir, fmt.Sprint("box-", i+1))
+		b, err := child.New(c.ctx, os.Getenv(child.ProgramVariable), c.dir, fmt.Sprint("box-", i+1))
 		noError(t, err)
 		c.boxes = append(c.boxes, b)
 	}

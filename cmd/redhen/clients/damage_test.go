@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -16,7 +18,7 @@ import (
 )
 
 // flip turns one bit of a file.
-func flip(t *testing.T, file string, at int64) {
+func flip(t testing.TB, file string, at int64) {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_RDWR, 0)
 	if err != nil {
@@ -36,7 +38,7 @@ func flip(t *testing.T, file string, at int64) {
 // flipWhere turns one bit of what a file of a folder has in the given bytes, and
 // returns the name of the file. An old copy of the bytes, which the file no longer
 // uses, is flipped as well: which one is in use only its owner knows.
-func flipWhere(t *testing.T, pattern string, what []byte) string {
+func flipWhere(t testing.TB, pattern string, what []byte) string {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
 	if err != nil {

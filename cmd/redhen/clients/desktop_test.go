@@ -1,9 +1,10 @@
+//go:build night
+
 package clients
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,19 +17,18 @@ import (
 
 	"redhen/cmd/redhen/child"
 	"redhen/cmd/redhen/chromium"
+	"redhen/provision/testtier"
 )
-
-var wholeApps = flag.Bool("apps", false, "the full desktop app on a screen of its own, and 5,000 photos: make apps")
 
 // screen is one with the Nextcloud app on it.
 type screen struct {
-	t    *testing.T
+	t    testing.TB
 	c    *circle
 	home string
 	env  []string
 }
 
-func (c *circle) screen(t *testing.T) *screen {
+func (c *circle) screen(t testing.TB) *screen {
 	d := &screen{t: t, c: c, home: t.TempDir()}
 	for name, text := range map[string]string{
 		"bin/xdg-open":                    "#!/bin/sh\necho \"$1\" >\"$HOME/opened\"\n",
@@ -40,9 +40,9 @@ func (c *circle) screen(t *testing.T) *screen {
 		}
 	}
 	d.env = []string{"HOME=" + d.home, "XDG_RUNTIME_DIR=" + d.home, "TMPDIR=" + d.home, "LC_ALL=C.UTF-8", "PATH=" + d.home + "/bin:" + os.Getenv("PATH")}
-	d.start("screen", has(t, "Xvfb"), "-displayfd", "1", "-screen", "0", "1024x768x24", "-nolisten", "tcp")
+	d.start("screen", testtier.Tool(t, "Xvfb"), "-displayfd", "1", "-screen", "0", "1024x768x24", "-nolisten", "tcp")
 	d.env = append(d.env, "DISPLAY=:"+d.line("screen"))
-	d.start("log", has(t, "nextcloud"), "--logfile", "-", "--logflush")
+	d.start("log", testtier.Tool(t, "nextcloud"), "--logfile", "-", "--logflush")
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(child.LastWords(filepath.Join(d.home, "log"), 12))
@@ -81,7 +81,7 @@ func (d *screen) line(file string) (text string) {
 
 // press does something in the app's first window, then gives it a second.
 func (d *screen) press(ctx context.Context, what ...string) error {
-	cmd := exec.CommandContext(ctx, has(d.t, "xdotool"), "search", "--sync", "--onlyvisible", "--name", "Add Nextcloud account", "windowfocus", "--sync")
+	cmd := exec.CommandContext(ctx, testtier.Tool(d.t, "xdotool"), "search", "--sync", "--onlyvisible", "--name", "Add Nextcloud account", "windowfocus", "--sync")
 	cmd.Env = d.env
 	if err := cmd.Run(); err != nil {
 		return err
@@ -94,9 +94,6 @@ func (d *screen) press(ctx context.Context, what ...string) error {
 // TestTheDesktopApp: an address is typed, the person says yes in the browser, and the folder is at all houses.
 // Then its house is alone, and it goes on; then that house burns, and it sends again what only that had.
 func TestTheDesktopApp(t *testing.T) {
-	if !*wholeApps {
-		t.Skip("make apps runs this")
-	}
 	c := newCircle(t, 3)
 	c.putSafe(2, "from another house.txt", 1, 1000)
 	d, at := c.screen(t), newAddress(t, c.boxes[0])
@@ -155,9 +152,6 @@ func TestTheDesktopApp(t *testing.T) {
 
 // TestFiveThousandPhotos times their first upload beside rclone's to /dav/, and counts what a run without changes costs.
 func TestFiveThousandPhotos(t *testing.T) {
-	if !*wholeApps {
-		t.Skip("make apps runs this")
-	}
 	c := newCircle(t, 3)
 	c.make(t, "app")
 	l, other := c.laptop(t, "nextcloudcmd", 0, "app"), c.laptop(t, "nextcloudcmd", 0, "")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -20,7 +22,7 @@ import (
 
 // smallDisk makes dir a disk of its own, of some MiB, and returns how to give it
 // another size.
-func smallDisk(t *testing.T, dir string, mib int) (resize func(mib int)) {
+func smallDisk(t testing.TB, dir string, mib int) (resize func(mib int)) {
 	t.Helper()
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -29,7 +31,7 @@ func smallDisk(t *testing.T, dir string, mib int) (resize func(mib int)) {
 		return syscall.Mount("tmpfs", dir, "tmpfs", flags, fmt.Sprintf("size=%dm,mode=700", mib))
 	}
 	if err := mount(mib, 0); err != nil {
-		t.Skipf("a small disk needs the right to mount (%v): what happens on a full disk is not proved here", err)
+		t.Fatalf("a small disk needs the right to mount (%v)", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
@@ -45,7 +47,7 @@ func smallDisk(t *testing.T, dir string, mib int) (resize func(mib int)) {
 }
 
 // fillDisk writes a foreign file until there is no room at all.
-func fillDisk(t *testing.T, dir string) (file string) {
+func fillDisk(t testing.TB, dir string) (file string) {
 	t.Helper()
 	file = filepath.Join(dir, "something else")
 	f, err := os.Create(file)

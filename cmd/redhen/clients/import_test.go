@@ -1,15 +1,14 @@
+//go:build e2e
+
 package clients
 
 import (
 	"context"
 	"errors"
-	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,14 +17,12 @@ import (
 
 	"redhen/appliance/bring"
 	"redhen/appliance/bring/bringtest"
-	"redhen/provision/statedir"
+	"redhen/cmd/redhen/child"
 )
-
-var manyHEIC = flag.Int("heic", 0, "so many HEIC are brought into a box, which must stay below 512 MB: make bring")
 
 // imports runs redhen import for the person, and returns what it says and its exit code.
 func (c *circle) imports(input string, args ...string) (string, int) {
-	said, err := do(c.t, c.dir, input, os.Getenv(program), append([]string{"--state", c.boxes[0].Dir, "import", "--for", person}, args...)...)
+	said, err := do(c.t, c.dir, input, os.Getenv(child.ProgramVariable), append([]string{"--state", c.boxes[0].Dir, "import", "--for", person}, args...)...)
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
 		return said, ended.ExitCode()
 	}
@@ -50,7 +47,6 @@ func (c *circle) photosHeld(ctx context.Context) (n int, err error) {
 }
 
 func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
-	long(t)
 	t.Parallel()
 	const photos = 500
 	dir := filepath.Join(t.TempDir(), "takeout")
@@ -114,7 +110,6 @@ func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
 }
 
 func TestTheCommandNamesAMissingPartAndLaterGivesItsDates(t *testing.T) {
-	long(t)
 	t.Parallel()
 	const photo = "Takeout/Google Photos/Photos from 2014/a.jpg"
 	dir, c := t.TempDir(), newCircle(t, 1)
@@ -130,65 +125,4 @@ func TestTheCommandNamesAMissingPartAndLaterGivesItsDates(t *testing.T) {
 	if said := c.importSays("no second house yet", 0, "", dir); strings.Contains(said, "the date") {
 		t.Errorf("the date was not kept:\n%s", said)
 	}
-}
-
-// TestTheMemoryOfAnImport adds up what the box and its children have in memory, and fails above 512 MB.
-func TestTheMemoryOfAnImport(t *testing.T) {
-	if *manyHEIC == 0 {
-		t.Skip("make bring runs it")
-	}
-	dir := t.TempDir()
-	bringtest.HEIC(t, dir, *manyHEIC, min(40, *manyHEIC), 4032, 3024)
-	c := newCircle(t, 1)
-	idle, begun, ended := residentWithChildren(c.boxes[0].PID()), time.Now(), make(chan string, 1)
-	go func() {
-		said, _ := c.imports("", "--yes", dir)
-		ended <- said
-	}()
-	peak, tick := idle, time.NewTicker(20*time.Millisecond)
-	defer tick.Stop()
-	for ; len(ended) == 0; <-tick.C {
-		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
-	}
-	said := <-ended
-	first, _, _ := strings.Cut(said, "\n")
-	t.Logf("%s In %.0f s; resident: %d MB before, at most %d MB", first, time.Since(begun).Seconds(), idle/1e6, peak/1e6)
-	var prints int64
-	for grew, end := time.Now(), time.Now().Add(time.Minute); time.Since(grew) < 15*time.Second && time.Now().Before(end); <-tick.C {
-		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
-		if now := bytesIn(filepath.Join(c.boxes[0].Dir, statedir.Prints)); now != prints {
-			prints, grew = now, time.Now()
-		}
-	}
-	t.Logf("with up to a minute more, in which prints were made (%d kB): at most %d MB", prints/1e3, peak/1e6)
-	if n, err := c.photosHeld(c.ctx); n != *manyHEIC || peak > 512e6 {
-		t.Errorf("%d came (%v), in %d MB:\n%s", n, err, peak/1e6, said)
-	}
-}
-
-func bytesIn(dir string) (bytes int64) {
-	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil {
-			bytes += info.Size()
-		}
-	}
-	return bytes
-}
-
-// residentWithChildren is in bytes; a process that has just ended has none.
-func residentWithChildren(pid int) (bytes int64) {
-	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
-	var size, pages int64
-	fmt.Sscan(string(statm), &size, &pages)
-	bytes = pages * int64(os.Getpagesize())
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	for _, list := range lists {
-		children, _ := os.ReadFile(list)
-		for child := range strings.FieldsSeq(string(children)) {
-			n, _ := strconv.Atoi(child)
-			bytes += residentWithChildren(n)
-		}
-	}
-	return bytes
 }

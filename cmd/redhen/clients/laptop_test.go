@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -13,27 +15,28 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
 
 // laptop is a folder that the command of a desktop app keeps in step with one of the person's.
 type laptop struct {
 	*address
-	t         *testing.T
+	t         testing.TB
 	c         *circle
 	dir, home string
 	command   []string
 }
 
 // laptop gives one an address of its own, which leads to box i. The program is nextcloudcmd or owncloudcmd.
-func (c *circle) laptop(t *testing.T, program string, i int, remote string) *laptop {
+func (c *circle) laptop(t testing.TB, program string, i int, remote string) *laptop {
 	return c.laptopOf(t, person, c.secret, program, i, remote)
 }
 
-func (c *circle) laptopOf(t *testing.T, login, secret, program string, i int, remote string) *laptop {
+func (c *circle) laptopOf(t testing.TB, login, secret, program string, i int, remote string) *laptop {
 	l := &laptop{address: newAddress(t, c.boxes[i]), t: t, c: c, dir: t.TempDir(), home: t.TempDir()}
 	ignored := filepath.Join(l.home, "ignored") // ownCloud's stops without a list
 	l.must(os.WriteFile(ignored, []byte("*~\n"), 0o644))
-	l.command = []string{has(t, program), "--non-interactive", "-u", login, "-p", secret, "--exclude", ignored}
+	l.command = []string{testtier.Tool(t, program), "--non-interactive", "-u", login, "-p", secret, "--exclude", ignored}
 	if program == "nextcloudcmd" {
 		l.command = append(l.command, "--path", "/"+remote, l.dir, l.URL)
 	} else {

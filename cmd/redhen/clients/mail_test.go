@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -29,6 +31,7 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
 
 // mailServer is Debian's aiosmtpd, at three ports.
@@ -37,11 +40,11 @@ type mailServer struct {
 	startTLS, direct, plain string
 }
 
-func newMailServer(t *testing.T) *mailServer {
+func newMailServer(t testing.TB) *mailServer {
 	t.Helper()
 	const python = "/usr/bin/python3"
 	if exec.Command(python, "-c", "import aiosmtpd").Run() != nil {
-		t.Skip("python3-aiosmtpd is not installed on this machine: what it would prove is not proved here")
+		t.Fatal("python3-aiosmtpd is not installed on this machine")
 	}
 	m := &mailServer{dir: t.TempDir()}
 	m.certify(t)
@@ -66,7 +69,7 @@ func newMailServer(t *testing.T) *mailServer {
 	return m
 }
 
-func (m *mailServer) certify(t *testing.T) {
+func (m *mailServer) certify(t testing.TB) {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	own := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	cert, err := x509.CreateCertificate(rand.Reader, own, own, key.Public(), key)
@@ -79,7 +82,7 @@ func (m *mailServer) certify(t *testing.T) {
 }
 
 // take returns subject and text of what has come since it was asked last.
-func (m *mailServer) take(t *testing.T) (letters []string) {
+func (m *mailServer) take(t testing.TB) (letters []string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(m.dir, "mail/new/*")) // the pattern is a good one
 	for _, file := range files {
@@ -151,7 +154,7 @@ func TestTheCircleCallsItsKeeper(t *testing.T) {
 		return letters
 	}
 	letters := next("the house is missed")
-	fresh, err := child.New(c.ctx, os.Getenv(program), c.dir, "box-4")
+	fresh, err := child.New(c.ctx, os.Getenv(child.ProgramVariable), c.dir, "box-4")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +220,7 @@ func (c *circle) watchesFigures(post func(string, ...string) string) {
 		c.t.Fatal("no password for the figures")
 	}
 	curl := func(login, path string) string {
-		out, _ := do(c.t, c.dir, "", has(c.t, "curl"), "-si", "-u", login, c.boxes[1].URL()+path)
+		out, _ := do(c.t, c.dir, "", testtier.Tool(c.t, "curl"), "-si", "-u", login, c.boxes[1].URL()+path)
 		return out
 	}
 	c.wait("the figures are there", func(context.Context) error {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -53,7 +55,6 @@ func (g *gate) Read([]byte) (int, error) {
 // upload to another box works at once.
 func TestPulledAwayUnderAnUpload(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	before := c.put(1, "kept before.bin", 1, 3<<20)
 	up := c.startUpload(0, "film.mkv", 2)
@@ -100,7 +101,6 @@ func TestPulledAwayUnderAnUpload(t *testing.T) {
 // that a client uploads to, of the leader and of a follower: the client notices nothing.
 func TestAnotherBoxPulledAwayUnderAnUpload(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := newCircle(t, 3)
 	for round, off := range []int{1, 2} {
 		file := fmt.Sprintf("film %d.mkv", round)
@@ -140,9 +140,6 @@ type written struct {
 func TestAllBoxesPulledAwayAtOnce(t *testing.T) {
 	t.Parallel()
 	rounds, load := 3, 4*time.Second // at least, and until something is kept in two houses
-	if raced || testing.Short() {
-		rounds, load = 1, 3*time.Second
-	}
 	c := newCircle(t, 3)
 	all := map[string]written{}
 	for round := range rounds {
@@ -173,7 +170,7 @@ func TestAllBoxesPulledAwayAtOnce(t *testing.T) {
 
 // writeUntilOff writes small and large files at every box for a while, then kills
 // all boxes at once. It returns what was answered.
-func (c *circle) writeUntilOff(t *testing.T, round int, load time.Duration) map[string]written {
+func (c *circle) writeUntilOff(t testing.TB, round int, load time.Duration) map[string]written {
 	t.Helper()
 	ctx, end := context.WithCancel(c.ctx)
 	var mu sync.Mutex

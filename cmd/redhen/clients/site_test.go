@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -17,10 +19,11 @@ import (
 	"time"
 
 	"redhen/appliance/site/draft"
+	"redhen/provision/testtier"
 )
 
 // answers runs the program at a box, and wants it to say something.
-func (c *circle) answers(t *testing.T, i int, says string, args ...string) {
+func (c *circle) answers(t testing.TB, i int, says string, args ...string) {
 	t.Helper()
 	if out, _ := c.redhen(i, "", args...); !strings.Contains(out, says) {
 		t.Fatalf("redhen %s: want %q in\n%s", args, says, out)
@@ -62,7 +65,7 @@ func filesOf(texts map[string]string) fstest.MapFS {
 	return all
 }
 
-func folderOf(t *testing.T, all fs.FS) string {
+func folderOf(t testing.TB, all fs.FS) string {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, all); err != nil {
 		t.Fatal(err)
@@ -89,13 +92,13 @@ func (c *circle) site(t *testing.T) {
 	c.everywhere("/~eggs/open/hours", "At six")
 
 	home := t.TempDir()
-	hidden, _ := do(t, home, c.secret, has(t, "rclone"), "obscure", "-") // a wrong one shows
+	hidden, _ := do(t, home, c.secret, testtier.Tool(t, "rclone"), "obscure", "-") // a wrong one shows
 	remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[1].URL()+"/dav", person, strings.TrimSpace(hidden))
 	more := folderOf(t, filesOf(map[string]string{"public/prices.html": "<p>30 cents", "data/notes/a.json": "{}"}))
-	if out, err := do(t, home, "", has(t, "rclone"), "copy", "--retries", "1", more, remote+"eggs"); err != nil {
+	if out, err := do(t, home, "", testtier.Tool(t, "rclone"), "copy", "--retries", "1", more, remote+"eggs"); err != nil {
 		t.Fatal(err, out)
 	}
-	if out, err := do(t, home, "", has(t, "rclone"), "lsf", remote+"eggs"); out != "data/\npublic/\n" {
+	if out, err := do(t, home, "", testtier.Tool(t, "rclone"), "lsf", remote+"eggs"); out != "data/\npublic/\n" {
 		t.Errorf("rclone lists: %v\n%s", err, out)
 	}
 	c.everywhere("/~eggs/prices", "30 cents")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package clients
 
 import (
@@ -9,6 +11,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
 )
 
 // mib is how large the file of TestStreaming is: -args -mib 4096 for one of 4 GiB.
@@ -18,11 +22,17 @@ var mib = flag.Int64("mib", 512, "MiB of the file that is streamed through a box
 // any size goes through it.
 const memoryBound = 128 << 20
 
-// TestStreaming sends one large file through one box and reads it at another: no
-// box ever needs more memory than memoryBound, not those that get the copies either.
+// TestStreaming sends one large file through one box and reads it at another.
 func TestStreaming(t *testing.T) {
 	t.Parallel()
-	long(t)
+	stream(t)
+}
+
+// BenchmarkStreaming fails if any box needs more than memoryBound for that, also one that only
+// receives a copy.
+func BenchmarkStreaming(b *testing.B) { stream(b) }
+
+func stream(t testing.TB) {
 	c := newCircle(t, 3)
 	size := *mib << 20
 	for i := range c.boxes {
@@ -42,11 +52,7 @@ func TestStreaming(t *testing.T) {
 		t.Logf("GET at %s: %.1f s", boxNames()[i], time.Since(began).Seconds())
 	}
 	for i := range c.boxes {
-		peak := c.peak(i)
-		t.Logf("%s after: at most %d MB", boxNames()[i], peak/1e6)
-		if peak > memoryBound {
-			t.Errorf("%s had %d MB in memory, at most %d MB are allowed", boxNames()[i], peak/1e6, int64(memoryBound)/1e6)
-		}
+		testtier.Limit(t, boxNames()[i]+" peak", c.peak(i), memoryBound)
 	}
 }
 
@@ -58,7 +64,7 @@ func (c *circle) peak(i int) int64 {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.boxes[i].PID()))
 	m := highWater.FindSubmatch(b)
 	if err != nil || m == nil {
-		c.t.Skipf("this machine does not tell how much memory a process had: %v", err)
+		c.t.Fatalf("this machine does not tell how much memory a process had: %v", err)
 	}
 	kb, err := strconv.ParseInt(string(m[1]), 10, 64)
 	if err != nil {

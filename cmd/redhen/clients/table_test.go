@@ -1,9 +1,10 @@
+//go:build night
+
 package clients
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -17,14 +18,9 @@ import (
 	"redhen/cmd/redhen/child"
 )
 
-var everyRow = flag.Bool("rows", false, "try every row of the table of damage")
-
 // The table under "Damage" in raftnode/DESIGN.md holds for the real program: all files of a row suffer
 // one of its harms, while the friends are away; then they come.
 func TestTheTableOfDamage(t *testing.T) {
-	if !*everyRow {
-		t.Skip("this takes six minutes: make damage runs it")
-	}
 	design, err := os.ReadFile("../../../raftnode/DESIGN.md")
 	rows, unread := harm.Table(string(design))
 	if err := errors.Join(err, unread); err != nil {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package homes
 
 import (
@@ -8,6 +10,7 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/cmd/redhen/webdriver"
+	"redhen/provision/testtier"
 )
 
 // The passwords that people choose.
@@ -24,9 +27,6 @@ func TestEverybodyIsLetIn(t *testing.T) { letIn(t, webdriver.Chromium, webdriver
 
 // TestEveryBrowserLetsIn is the same in the other browsers, and without scripts.
 func TestEveryBrowserLetsIn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e takes other browsers, too")
-	}
 	t.Run("Firefox", func(t *testing.T) { letIn(t, webdriver.Firefox, webdriver.Config{}) })
 	t.Run("WebKit", func(t *testing.T) { letIn(t, webdriver.WebKit, webdriver.Config{}) })
 	t.Run("without scripts", func(t *testing.T) { letIn(t, webdriver.Firefox, webdriver.Config{Plain: true}) })
@@ -44,7 +44,7 @@ func letIn(t *testing.T, k webdriver.Kind, cfg webdriver.Config) {
 	ben.isCalm("All yours is in 2 houses.")
 	code := hill.gift(first)
 	hill.person(k, "clara", cfg).receives(code)
-	if testing.Short() {
+	if !testtier.Night {
 		return
 	}
 	anna.sendsPhotos("mill-lane.local")

@@ -1,3 +1,5 @@
+//go:build night
+
 package homes
 
 import (
@@ -13,9 +15,6 @@ import (
 // TestALinkOpensByItsName: the address that the page gives is opened as it stands, by a guest whose phone never saw the
 // circle. The house burns, and the same key shows her photo at the other one, by that house's name.
 func TestALinkOpensByItsName(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e has guests, too")
-	}
 	s := New(t)
 	mill, oak := s.Home(), s.Home()
 	first := mill.box("mill", "--promote-after=1s")

@@ -18,7 +18,7 @@ const (
 )
 
 // Main runs the tests of a program once more, in namespaces of their own: networks, mounts
-// and processes. Where the machine gives none, they run as they are, and New skips them.
+// and processes. Where the machine gives none, they run as they are, and New fails them.
 func Main(tests func() int) int {
 	if os.Getenv(entered) != "" {
 		if err := furnish(); err != nil {

@@ -1,3 +1,5 @@
+//go:build night
+
 package homes
 
 import (
@@ -9,9 +11,6 @@ import (
 // TestSetUpTwice: two tabs with the same form, a page that is loaded again, the button back:
 // all of them lead in, and nobody has to know which one was first.
 func TestSetUpTwice(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e presses more buttons")
-	}
 	mill := New(t).Home()
 	mill.box("mill")
 	anna := mill.person(webdriver.Chromium, "anna", webdriver.Config{})
@@ -39,9 +38,6 @@ func TestSetUpTwice(t *testing.T) {
 // TestANewBoxForAnOldAccount: whoever brings another box, and calls themselves as they do when they
 // log in, is greeted as who they are, and gets no second account without their files.
 func TestANewBoxForAnOldAccount(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e presses more buttons")
-	}
 	s := New(t)
 	mill, oak := s.Home(), s.Home()
 	first := mill.box("mill")
@@ -58,9 +54,6 @@ func TestANewBoxForAnOldAccount(t *testing.T) {
 // TestPhonesThatFindNoNames: some phones open no NAME.local. By its address the box lets them
 // in, too, whether they never found a name, or the box's own one alone is not found.
 func TestPhonesThatFindNoNames(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e has such phones, too")
-	}
 	s := New(t)
 	mill, oak := s.Home(), s.Home()
 	box := mill.box("mill")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package homes
 
 import (
@@ -12,6 +14,7 @@ import (
 
 	"redhen/cmd/redhen/child"
 	"redhen/cmd/redhen/webdriver"
+	"redhen/provision/testtier"
 )
 
 // patience is how long a page may take to show what is waited for: machines that run all
@@ -31,7 +34,7 @@ func (h *Home) box(name string, flags ...string) *box {
 	t.Helper()
 	dir, at := t.TempDir(), h.Place(name)
 	b, err := child.Start(t.Context(), child.Config{
-		Program: os.Getenv(program), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
+		Program: os.Getenv(child.ProgramVariable), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
 		HTTP: "127.0.0.1:80", LAN: true, P2P: 4717, Namespace: at.Namespace, Flags: append([]string{"--no-lan=false", "--promote-after=0"}, flags...),
 	})
 	if err != nil {
@@ -88,7 +91,7 @@ func (p *person) fail(what string) {
 // looks keeps pictures of a page in out/screens, in the long run. Chromium's show all of it,
 // in light and dark colours.
 func (p *person) looks(page string) {
-	if testing.Short() {
+	if !testtier.Night {
 		return
 	}
 	name := "in-" + page + "-" + strings.ToLower(p.kind.Name)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package homes
 
 import (
@@ -15,9 +17,6 @@ import (
 // TestASiteStaysInItsSandbox: at the box's name, at its address, and at localhost, where browsers do what they do on https,
 // a site has all its files, and gets at nothing else.
 func TestASiteStaysInItsSandbox(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make browsers has sites that try")
-	}
 	for _, k := range []webdriver.Kind{webdriver.Chromium, webdriver.WebKit} {
 		t.Run(k.Name, func(t *testing.T) { sandboxed(t, k) })
 	}

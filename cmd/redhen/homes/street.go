@@ -25,12 +25,12 @@ type Home struct {
 	places int
 }
 
-// New makes a street without homes, until the test ends. It skips the test with a sentence
+// New makes a street without homes, until the test ends. It fails the test
 // where the machine gives no namespaces.
 func New(t testing.TB) *Street {
 	t.Helper()
 	if why := Missing(); why != "" {
-		t.Skip("homes with networks of their own: ", why)
+		t.Fatal("homes with networks of their own: ", why)
 	}
 	return &Street{t: t}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -17,7 +19,7 @@ import (
 // Rule: boxes with the first release and with this one are one circle, whoever of them invites,
 // lets in, names or writes; and a box that was upgraded can go back.
 func TestACircleWithTheFirstRelease(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, old, 3)
 	l := c.load()
@@ -47,7 +49,7 @@ func TestACircleWithTheFirstRelease(t *testing.T) {
 // Rule: a circle of level 2 lets no box with the first release in. Whoever invited it reads why,
 // whoever was given it reads nothing alarming, and the invite serves once the box is newer.
 func TestTheFirstReleaseStaysOutside(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, now, 1)
 	c.agree(2, c.boxes[0])
@@ -77,7 +79,7 @@ func TestTheFirstReleaseStaysOutside(t *testing.T) {
 
 // Rule: a box with this release comes home to one with the first.
 func TestANewBoxComesHomeToAnOldOne(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	c := found(t, buildFirst(t, "redhen"), 2)
 	c.takesOver()
 	c.runs(1, build(t, ""))

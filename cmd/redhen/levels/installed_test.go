@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -11,7 +13,7 @@ import (
 // Rule: a box on an ordinary Linux takes one release after the other while people write, goes
 // back by itself from one that does not start, and keeps the last good one when it is killed.
 func TestAnInstalledBoxFollowsReleases(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	path, code := installed(t), codeOf(t, build(t, ""))
 	c := found(t, path, 3)
 	c.runs(1, path, "--updates")

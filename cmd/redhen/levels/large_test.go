@@ -1,7 +1,8 @@
+//go:build e2e
+
 package levels
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,15 +11,18 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/catalog"
 	"redhen/raftnode/kv"
 )
 
-var manyFiles = flag.Int("files", 20_000, "the files of TestALargeStateSwitches, a multiple of 1,000")
-
 // Rule: a large state of the first release opens and switches while its box serves, and keeps every name.
 func TestALargeStateSwitches(t *testing.T) {
-	slow(t)
+	t.Parallel()
+	manyFiles := 20_000 // a multiple of 1,000
+	if testtier.Night {
+		manyFiles = 1_000_000
+	}
 	old, now, fill := buildFirst(t, "redhen"), build(t, ""), buildFirst(t, "card/fill")
 	c := found(t, old, 1)
 	d := c.door(0, 0)
@@ -32,7 +36,7 @@ func TestALargeStateSwitches(t *testing.T) {
 			state = path
 		}
 	}
-	run(t, "", fill, state, fmt.Sprint(*manyFiles))
+	run(t, "", fill, state, fmt.Sprint(manyFiles))
 	opens := func(program string) time.Duration {
 		c.boxes[0].Stop()
 		began := time.Now()
@@ -40,11 +44,11 @@ func TestALargeStateSwitches(t *testing.T) {
 		c.soon(func() error { return d.shows("0/", files{"Straße 0.jpg": "Straße 0.jpg"}) })
 		return time.Since(began)
 	}
-	t.Logf("%d files: the first release serves them after %v, this one after %v", *manyFiles, opens(old), opens(now))
+	t.Logf("%d files: the first release serves them after %v, this one after %v", manyFiles, opens(old), opens(now))
 	began, longest, turn := time.Now(), time.Duration(0), 0
 	c.until("the switch", func() bool {
 		turn++
-		asked, folder := time.Now(), turn%(*manyFiles/1000)
+		asked, folder := time.Now(), turn%(manyFiles/1000)
 		name := fmt.Sprintf("Straße %d.jpg", 1000*folder)
 		must(t, d.shows(fmt.Sprint(folder, "/"), files{name: name}))
 		if a := d.do("PUT", "note", name); a.code != http.StatusNoContent {
@@ -56,24 +60,24 @@ func TestALargeStateSwitches(t *testing.T) {
 	})
 	t.Logf("all is converted %v later; the longest of %d reads with a write took %v", time.Since(began), turn, longest)
 	c.boxes[0].Stop()
-	wantAllConverted(t, state)
+	wantAllConverted(t, state, manyFiles)
 }
 
-func wantAllConverted(t *testing.T, path string) {
+func wantAllConverted(t *testing.T, path string, manyFiles int) {
 	store, err := kv.Open(path)
 	must(t, err)
 	defer store.Close()
 	must(t, store.View(func(r kv.Reader) error {
 		v, found := catalog.View{Reader: r}, 0
-		for _, dir := range v.List(catalog.Root, "", *manyFiles) {
-			for _, e := range v.List(dir.Node, "", *manyFiles) {
+		for _, dir := range v.List(catalog.Root, "", manyFiles) {
+			for _, e := range v.List(dir.Node, "", manyFiles) {
 				if same, _ := v.Named(dir.Node, strings.ReplaceAll(e.Name, "ß", "SS")); same.Node == e.Node {
 					found++
 				}
 			}
 		}
-		if found != *manyFiles {
-			return fmt.Errorf("%d of %d files are found by their names", found, *manyFiles)
+		if found != manyFiles {
+			return fmt.Errorf("%d of %d files are found by their names", found, manyFiles)
 		}
 		return nil
 	}))

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -7,7 +9,7 @@ import (
 
 // Two circles become one only when no box of either is of the first release, and people are told which is.
 func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	now := build(t, "")
 	mixed, fresh := found(t, buildFirst(t, "redhen"), 1), found(t, now, 1)
 	must(t, mixed.join(mixed.fresh(now), mixed.invite(0).Text))

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -15,7 +17,7 @@ import (
 // takes no updates the giver is told. A member that finds itself too old takes the release from a
 // friend, or from its keeper.
 func TestABoxThatIsTooOldGetsTheNextRelease(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	now, next := installed(t), release(t, build(t, "redhen_next"), layout.Level+1)
 	c := found(t, now, 1)
 	c.writes(c.door(0, 0), "kept")
@@ -51,7 +53,7 @@ func TestABoxThatIsTooOldGetsTheNextRelease(t *testing.T) {
 
 // Rule: a box with this release that was given up by a friend with the next takes that at once, and comes home.
 func TestABoxGetsTheNextReleaseAndComesHome(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	now, next := installed(t), release(t, build(t, "redhen_next"), layout.Level+1)
 	c := found(t, now, 2)
 	c.updates(0, next)

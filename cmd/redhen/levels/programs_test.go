@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -31,15 +33,6 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(built.dir)
 	m.Run()
-}
-
-// slow begins each test here. They wait more than they compute.
-func slow(t *testing.T) {
-	t.Helper()
-	if testing.Short() || raced {
-		t.Skip("programs are built, and boxes restarted: make levels")
-	}
-	t.Parallel()
 }
 
 // once returns the path of a program, which the first test that asks builds.
@@ -80,7 +73,7 @@ func buildFirst(t *testing.T, command string) string {
 	t.Helper()
 	tree := once("tree", func(tree string) {
 		if out, err := exec.Command("git", "-C", "../../..", "archive", "--prefix=tree/", "-o", tree+".tar", first).CombinedOutput(); err != nil {
-			t.Skipf("the release of level 1 is not at hand: %v\n%s", err, out)
+			t.Fatalf("the release of level 1 is not in this clone: %v\n%s", err, out)
 		}
 		run(t, built.dir, "tar", "-xf", tree+".tar")
 		must(t, os.CopyFS(filepath.Join(tree, "cmd", "card"), os.DirFS("testdata")))

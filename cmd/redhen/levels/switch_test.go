@@ -1,3 +1,5 @@
+//go:build e2e
+
 package levels
 
 import (
@@ -20,7 +22,7 @@ import (
 // spaces that old boxes hold, new ones, or both. One goes back as long as not all have the new
 // release; afterwards none does.
 func TestTheLastOldBoxIsUpgraded(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, old, 3)
 	c.keepAtHome()
@@ -53,7 +55,7 @@ func TestTheLastOldBoxIsUpgraded(t *testing.T) {
 // Rule: the circle rises when its last old box leaves. What that alone held came to the
 // others as a snapshot of the first release.
 func TestTheLastOldBoxLeaves(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, old, 3)
 	c.keepAtHome()
@@ -75,7 +77,7 @@ func TestTheLastOldBoxLeaves(t *testing.T) {
 // Rule: the circle rises when its last old box is given up. What that wrote into its journal
 // arrives after the switch, once it is upgraded and home.
 func TestTheLastOldBoxIsGivenUp(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, old, 3)
 	l := c.twinsAndLoad()
@@ -99,7 +101,7 @@ func TestTheLastOldBoxIsGivenUp(t *testing.T) {
 // Rule: of two houses the new one gave the old one up, and rose. The old one is back: it takes the
 // release from its friend, by itself, and comes home with all that it has.
 func TestAnOldBoxGetsTheReleaseAndComesHome(t *testing.T) {
-	slow(t)
+	t.Parallel()
 	card := buildFirst(t, "card")
 	c := found(t, buildFirst(t, "redhen"), 2)
 	c.updates(0, release(t, build(t, ""), 2))

@@ -1,3 +1,5 @@
+//go:build night
+
 package name
 
 import (
@@ -15,7 +17,7 @@ import (
 
 // browser is Chromium with a virtual authenticator, that trusts the authority.
 type browser struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 }
 

@@ -1,3 +1,5 @@
+//go:build night
+
 package name
 
 import (
@@ -60,7 +62,6 @@ const (
 // TestAHundredVisitors: on a line of 10 Mbit/s, of which the keeper has said nothing, a hundred strangers load a page
 // of 300 KB again and again. Mia, far from home, goes on with her files at the same house.
 func TestAHundredVisitors(t *testing.T) {
-	long(t)
 	v := emptyVillage(t, time.Hour)
 	v.withSlowHouse()
 	files := fstest.MapFS{"index.md": {Data: []byte("# " + freshEggs)}}

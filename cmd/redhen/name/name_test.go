@@ -1,3 +1,5 @@
+//go:build night
+
 package name
 
 import (
@@ -26,61 +28,46 @@ import (
 )
 
 const (
-	program   = "REDHEN_TEST_PROGRAM"
 	inside    = "REDHEN_TEST_INSIDE"
 	password  = "mia likes good eggs"
 	patience  = 3 * time.Minute
 	lookEvery = 100 * time.Millisecond
 )
 
-func TestMain(m *testing.M) { os.Exit(runTests(m)) }
-
-// runTests builds redhen and goes into a namespace of its own, or skips with a sentence.
-func runTests(m *testing.M) int {
-	for _, p := range []string{"knotd", "ip", "mount", "chromium", "tcpdump"} {
-		if _, err := exec.LookPath(p); err != nil {
-			fmt.Printf("the public name: skipped, there is no %s; make setup installs it\n", p)
-			return 0
+func TestMain(m *testing.M) {
+	os.Exit(child.WithProgram(func() int {
+		code, err := runInNamespace(m)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "these tests need root, network namespaces and make setup:", err)
+			return 1
 		}
-	}
-	if os.Geteuid() != 0 {
-		fmt.Println("the public name: skipped, network namespaces need root")
-		return 0
+		return code
+	}))
+}
+
+// runInNamespace starts this program again in a network namespace, and runs the tests there.
+func runInNamespace(m *testing.M) (exitCode int, err error) {
+	if os.Getenv(inside) == "" {
+		err := Inside(inside)
+		if exit, ok := err.(*exec.ExitError); ok {
+			return exit.ExitCode(), nil
+		}
+		return 0, err
 	}
 	dir, err := os.MkdirTemp("", "redhen-name-")
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	if os.Getenv(inside) != "" {
-		if err := Settle(dir); err != nil {
-			fmt.Printf("the public name: skipped, this kernel gives no network namespaces: %v\n", err)
-			return 0
-		}
-		return m.Run()
+	if err := Settle(dir); err != nil {
+		return 0, err
 	}
-	if os.Getenv(program) == "" {
-		path := filepath.Join(dir, "redhen")
-		if out, err := exec.Command("go", "build", "-o", path, "redhen/cmd/redhen").CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build redhen: %v\n%s", err, out)
-			return 1
-		}
-		os.Setenv(program, path)
-	}
-	err = Inside(inside)
-	if exit, ok := err.(*exec.ExitError); ok {
-		return exit.ExitCode()
-	}
-	if err != nil {
-		fmt.Printf("the public name: skipped, this kernel gives no network namespaces: %v\n", err)
-	}
-	return 0
+	return m.Run(), nil
 }
 
 // village is a circle with a name in the small internet.
 type village struct {
-	t        *testing.T
+	t        testing.TB
 	dir      string
 	patience time.Duration // of await
 	pebble   *Pebble
@@ -97,7 +84,7 @@ type house struct {
 	in       string // a namespace of its own, if any
 }
 
-func newVillage(t *testing.T, valid time.Duration) *village {
+func newVillage(t testing.TB, valid time.Duration) *village {
 	v := emptyVillage(t, valid)
 	for _, h := range houses {
 		v.start(h, filepath.Join(v.dir, h.name))
@@ -107,7 +94,7 @@ func newVillage(t *testing.T, valid time.Duration) *village {
 }
 
 // emptyVillage has a name server, and an authority whose certificates are valid for so long.
-func emptyVillage(t *testing.T, valid time.Duration) *village {
+func emptyVillage(t testing.TB, valid time.Duration) *village {
 	dir := t.TempDir()
 	ctx, end := context.WithCancel(context.Background())
 	t.Cleanup(func() { // the next one wants the port
@@ -132,7 +119,7 @@ func emptyVillage(t *testing.T, valid time.Duration) *village {
 func (v *village) start(h house, dir string) {
 	v.t.Helper()
 	cfg := child.Config{
-		Program: os.Getenv(program), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"), HTTP: h.ip + ":80", P2P: 4717, Namespace: h.in,
+		Program: os.Getenv(child.ProgramVariable), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"), HTTP: h.ip + ":80", P2P: 4717, Namespace: h.in,
 		Flags: []string{"--listen", h.ip, "--https", "", "--renew-look", "3s", "--log", "debug"},
 	}
 	if h.door {

@@ -1,3 +1,5 @@
+//go:build night
+
 package name
 
 import (
@@ -19,7 +21,6 @@ const (
 // TestASiteStaysAtItsName: at a name below the circle's, a site of Gina's has all its files. It cannot read Mia's pages
 // or its neighbour, change who is logged in, or ask for a passkey.
 func TestASiteStaysAtItsName(t *testing.T) {
-	long(t)
 	v := newVillage(t, time.Hour)
 	v.name()
 	v.publish("nosy", "gina", "circle", nosy.Files())

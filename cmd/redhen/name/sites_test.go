@@ -1,3 +1,5 @@
+//go:build night
+
 package name
 
 import (
@@ -18,13 +20,8 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
-
-func long(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make name has sites for the world")
-	}
-}
 
 const (
 	eggs      = "eggs." + Circle
@@ -33,8 +30,11 @@ const (
 )
 
 // TestASiteInTheWorld: a site answers at a name of its own and at its maker's domain, through a fire and a theft.
-func TestASiteInTheWorld(t *testing.T) {
-	long(t)
+func TestASiteInTheWorld(t *testing.T) { siteInTheWorld(t) }
+
+func BenchmarkSiteFailover(b *testing.B) { siteInTheWorld(b) }
+
+func siteInTheWorld(t testing.TB) {
 	v := newVillage(t, 2*time.Minute) // renewed after 80 seconds
 	mill := houses[1]
 	mill.door = true
@@ -56,9 +56,7 @@ func TestASiteInTheWorld(t *testing.T) {
 	burnt := time.Now()
 	v.answers(eggs)
 	v.answers(ownDomain)
-	if took := time.Since(burnt); took > 15*time.Second {
-		t.Errorf("the site was away for %v", took)
-	}
+	testtier.Limit(t, "site unreachable", time.Since(burnt), 15*time.Second)
 	v.leads(ownDomain, mill.ip)
 	t.Logf("the burnt house was out of both names after %.1f s", time.Since(burnt).Seconds())
 	v.theft(v.another("a certificate that the others renewed", first))

@@ -1,3 +1,5 @@
+//go:build night
+
 package nat
 
 import (
@@ -22,8 +24,7 @@ import (
 )
 
 const (
-	program   = "REDHEN_TEST_PROGRAM" // path of redhen
-	delaying  = "REDHEN_TEST_DELAY"   // this process is the one that delays
+	delaying  = "REDHEN_TEST_DELAY" // this process is the one that delays
 	oneWay    = 20 * time.Millisecond
 	patience  = 2 * time.Minute
 	password  = "mia likes good eggs"
@@ -40,43 +41,24 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, Delay(device, oneWay, func() { fmt.Println("ready") }))
 		os.Exit(1)
 	}
-	os.Exit(runTests(m))
+	os.Exit(child.WithProgram(m.Run))
 }
 
-func runTests(m *testing.M) int {
-	if os.Getenv(program) != "" {
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "redhen-nat-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	path, err := child.Build(dir)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	os.Setenv(program, path)
-	return m.Run()
-}
-
-// lab makes the internet, with its delay, or skips with a sentence.
+// lab makes the internet, with its delay.
 func lab(t *testing.T) *Lab {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("network namespaces need root, and time: make nat")
+	if os.Geteuid() != 0 {
+		t.Fatal("network namespaces need root")
 	}
 	for _, p := range []string{"ip", "nft", "rclone", "tcpdump"} {
 		if _, err := exec.LookPath(p); err != nil {
-			t.Skipf("%s is not installed: make setup", p)
+			t.Fatalf("%s is not installed: make setup", p)
 		}
 	}
 	l, err := New(fmt.Sprintf("rh%d", os.Getpid()%100000))
 	t.Cleanup(l.Close)
 	if err != nil {
-		t.Skipf("this kernel gives no network namespaces: %v", err)
+		t.Fatalf("this kernel gives no network namespaces: %v", err)
 	}
 	delay(t, l)
 	return l
@@ -105,7 +87,7 @@ func delay(t *testing.T, l *Lab) {
 		cmd.Wait()
 	})
 	if line, _ := bufio.NewReader(out).ReadString('\n'); line != "ready\n" {
-		t.Skip("this kernel gives no tun device, which the delay needs")
+		t.Fatal("this kernel gives no tun device, which the delay needs")
 	}
 	if err := l.Route(device); err != nil {
 		t.Fatal(err)
@@ -117,7 +99,7 @@ func start(t *testing.T, namespace string) *child.Box {
 	t.Helper()
 	dir := t.TempDir()
 	b, err := child.Start(t.Context(), child.Config{
-		Program: os.Getenv(program), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
+		Program: os.Getenv(child.ProgramVariable), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
 		HTTP: "127.0.0.1:8080", P2P: 4717, Namespace: namespace,
 	})
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"redhen/cmd/redhen/demo/poster"
+	"redhen/provision/testtier"
 )
 
 // TestAnAlbumAtTwoHouses: Anna shows Ben some photos, both give a heart and comment, and her house burns.
@@ -16,10 +19,9 @@ func TestAnAlbumAtTwoHouses(t *testing.T) { albumStory(t, false) }
 // TestAnAlbumWithoutScripts is the same story in browsers that run no script.
 func TestAnAlbumWithoutScripts(t *testing.T) { albumStory(t, true) }
 
-func albumStory(t *testing.T, plain bool) {
-	if testing.Short() {
-		t.Skip("package web/albums tells it without a browser; make e2e with one")
-	}
+func BenchmarkAlbum(b *testing.B) { albumStory(b, false) }
+
+func albumStory(t testing.TB, plain bool) {
 	anna, ben, mill, oak := annaAndBen(t, plain)
 	anna.open(mill.URL() + "/photos")
 	pictures := paintPosters(t, 7)
@@ -104,11 +106,7 @@ func (p *phone) showsAlbum(friend *phone) {
 		friend.tap("Look again")
 	}
 	friend.sees("Summer by the sea")
-	took := time.Since(begun)
-	p.t.Logf("from her touch until the album is on his phone: %v", took.Round(time.Millisecond))
-	if !p.noJS && took > 2*time.Second {
-		p.t.Error("that is more than two seconds")
-	}
+	testtier.Limit(p.t, "album at a friend", time.Since(begun), 2*time.Second)
 	p.sees("is made", "1 photo")
 }
 
@@ -146,7 +144,7 @@ func (p *phone) speaks(below, text string) {
 }
 
 // paintPosters writes the first photos of the demo.
-func paintPosters(t *testing.T, n int) (paths []string) {
+func paintPosters(t testing.TB, n int) (paths []string) {
 	dir := t.TempDir()
 	for _, p := range poster.Album(time.Now())[:n] {
 		paths = append(paths, filepath.Join(dir, p.Name()))
@@ -158,7 +156,7 @@ func paintPosters(t *testing.T, n int) (paths []string) {
 }
 
 // annaAndBen has Anna and Ben make a circle on their phones; plain ones run no script.
-func annaAndBen(t *testing.T, plain bool) (anna, ben *phone, mill, oak *house) {
+func annaAndBen(t testing.TB, plain bool) (anna, ben *phone, mill, oak *house) {
 	dir := t.TempDir()
 	mill, oak = newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
 	anna, ben = newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)

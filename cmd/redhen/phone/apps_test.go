@@ -1,20 +1,23 @@
+//go:build e2e
+
 package phone
 
 import (
 	"encoding/json"
 	"net/http"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"redhen/provision/testtier"
 )
 
 // connects gives a password to a computer, a code to a phone, and a yes to an app.
 func (p *phone) connects(base string) {
 	p.t.Helper()
-	if !testing.Short() { // they are made of the same parts as those below
+	if testtier.Night { // they are made of the same parts as those below
 		p.visits(base, "connect-computer", "/connect/computer", "Your files on your computer")
 		p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
 	}

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -25,7 +27,7 @@ const patience = 2 * time.Minute
 
 // phone is one person's phone: a browser with cookies of its own.
 type phone struct {
-	t       *testing.T
+	t       testing.TB
 	ctx     context.Context
 	name    string
 	noJS    bool
@@ -35,7 +37,7 @@ type phone struct {
 
 // newPhone puts a phone of 390×844 into somebody's hand: a Chromium of its own. home is
 // the address to which every name leads, as redhen.local does in a house; empty for none.
-func newPhone(t *testing.T, name, home string) *phone {
+func newPhone(t testing.TB, name, home string) *phone {
 	t.Helper()
 	rules := "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
 	if home != "" {

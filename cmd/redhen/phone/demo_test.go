@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -13,14 +15,13 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"redhen/cmd/redhen/child"
 )
 
 // TestTheSitesOfTheDemo opens them at three houses, and keeps the README's picture as out/screens/demo-sites.png.
 // pngquant makes cmd/redhen/demo/sites.png of it.
 func TestTheSitesOfTheDemo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("redhen demo --once reads them without a browser")
-	}
 	at := demoSites(t)
 	choir, chess := at["choir"], at["chess"]
 	if len(choir) != 3 || len(chess) != 3 {
@@ -72,8 +73,8 @@ func (p *phone) screenshot() string {
 }
 
 // demoSites starts the demo as make does, and returns the addresses that it tells of each site.
-func demoSites(t *testing.T) map[string][]string {
-	demo := exec.Command(os.Getenv(program), "demo", "--app", "../demo/xdc/chess.xdc")
+func demoSites(t testing.TB) map[string][]string {
+	demo := exec.Command(os.Getenv(child.ProgramVariable), "demo", "--app", "../demo/xdc/chess.xdc")
 	demo.Stderr = os.Stderr
 	out, err := demo.StdoutPipe()
 	if err == nil {

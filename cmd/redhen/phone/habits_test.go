@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -15,9 +17,6 @@ import (
 
 // TestHabitsOfTheDesk: people drop whole folders, and never close a tab.
 func TestHabitsOfTheDesk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e sits down at a desk")
-	}
 	box := newHouse(t, t.TempDir(), "mill")
 	if err := box.Found(t.Context(), api.Found{Circle: "Riverside", House: "Mill Lane", Box: "mill", Keeper: api.Keeper{Login: "anna", Password: annas}}); err != nil {
 		t.Fatal(err)
@@ -62,9 +61,6 @@ func (p *phone) dropsAFolder(at *house) {
 
 // TestGermanAndLongNames: longer words fit a phone, too; and a mistake is in sight.
 func TestGermanAndLongNames(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e speaks German, too")
-	}
 	dir := t.TempDir()
 	mill, far := newHouse(t, dir, "mill"), newHouse(t, dir, "far")
 	p := newPhone(t, "Käthe", "")

@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -13,9 +15,6 @@ import (
 // password and Clara's house burns: it is declared gone all the same. Then Ben's box goes to Dora,
 // and Clara asks for Anna's too early.
 func TestKeepersChange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package torch has the rules; make e2e looks at the pages")
-	}
 	const annasNew, doras = "a new nest of straw", "dew on the barn door"
 	mill, oak, hill := threeKeepers(t)
 	p := newPhone(t, "everybody", "")
@@ -93,7 +92,7 @@ func TestKeepersChange(t *testing.T) {
 }
 
 // threeKeepers makes a circle by the local doors.
-func threeKeepers(t *testing.T) (mill, oak, hill *house) {
+func threeKeepers(t testing.TB) (mill, oak, hill *house) {
 	t.Helper()
 	dir := t.TempDir()
 	mill, oak, hill = newHouse(t, dir, "mill"), newHouse(t, dir, "oak"), newHouse(t, dir, "hill")
@@ -117,10 +116,10 @@ func threeKeepers(t *testing.T) (mill, oak, hill *house) {
 }
 
 // keeperCode is what somebody reads who asks for it in a terminal at the box.
-func (h *house) keeperCode(t *testing.T) string {
+func (h *house) keeperCode(t testing.TB) string {
 	t.Helper()
 	var shown api.KeeperCode
-	out, err := child.Command(t.Context(), os.Getenv(program), h.Dir, "", "keeper", "code")
+	out, err := child.Command(t.Context(), os.Getenv(child.ProgramVariable), h.Dir, "", "keeper", "code")
 	if err == nil {
 		err = json.Unmarshal(out, &shown)
 	}

@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -29,7 +31,7 @@ type line struct {
 	until time.Time
 }
 
-func newLine(t *testing.T, to string, breakAt int64, dead time.Duration) *line {
+func newLine(t testing.TB, to string, breakAt int64, dead time.Duration) *line {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -120,9 +122,6 @@ func (l *line) cut(dead time.Duration) {
 // TestALineThatBreaks: a film of 30 MB goes on where it was when the line broke, and
 // is not sent all over again.
 func TestALineThatBreaks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e breaks the line")
-	}
 	box := newHouse(t, t.TempDir(), "mill")
 	p := newPhone(t, "Anna", "")
 	p.claims(box)

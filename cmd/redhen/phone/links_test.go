@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -16,9 +18,6 @@ import (
 // TestTheWedding: Anna asks for the photos of her guests. One sends hers over a line that breaks three
 // times, another without scripts. Anna's house burns, and a browser that never saw the circle opens a link at Ben's.
 func TestTheWedding(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make night tells of the wedding")
-	}
 	dir := t.TempDir()
 	mill, oak := newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
 	anna, other := newPhone(t, "Anna", mill.HTTP), newPhone(t, "a visitor", oak.HTTP)
@@ -99,7 +98,7 @@ func (p *phone) asksForPhotos(at *house) (link, album string) {
 	return link, album
 }
 
-func sendsOverABadLine(t *testing.T, to *house, link string, pictures []string) (film []byte) {
+func sendsOverABadLine(t testing.TB, to *house, link string, pictures []string) (film []byte) {
 	film = make([]byte, 24<<20)
 	rand.NewChaCha8([32]byte{}).Read(film)
 	copy(film, "\x00\x00\x00\x14ftypisom\x00\x00\x00\x00isom")

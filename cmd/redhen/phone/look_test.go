@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -9,6 +11,8 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/chromedp"
+
+	"redhen/provision/testtier"
 )
 
 // call sends one command to the browser.
@@ -31,7 +35,7 @@ func (p *phone) look(page string) {
 	}
 	p.looked[page] = true
 	variants := []struct{ desktop, dark bool }{{false, false}}
-	if !testing.Short() && !p.noJS {
+	if testtier.Night && !p.noJS {
 		variants = append(variants, struct{ desktop, dark bool }{true, false}, struct{ desktop, dark bool }{true, true}, struct{ desktop, dark bool }{false, true})
 	}
 	for _, v := range variants {
@@ -128,8 +132,7 @@ func (p *phone) axe() string {
 	p.t.Helper()
 	source, err := os.ReadFile(axePath)
 	if err != nil {
-		p.t.Logf("axe-core is missing, and did not judge this page (%v): make setup installs it", err)
-		return ""
+		p.t.Fatalf("axe-core is missing (%v); make setup installs it", err)
 	}
 	ctx, end := context.WithTimeout(p.ctx, patience)
 	defer end()

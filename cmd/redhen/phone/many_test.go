@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -12,9 +14,6 @@ import (
 // TestManySmallFiles: a folder of 2,000 small files and a large one arrives over a line that breaks, and
 // while people look at another page. Each is here once, and the page knows that all are new. Who stops is told so.
 func TestManySmallFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e sends many files")
-	}
 	box := newHouse(t, t.TempDir(), "mill")
 	p := newPhone(t, "Anna", "")
 	p.claims(box)

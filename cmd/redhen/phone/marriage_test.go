@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -8,9 +10,6 @@ import (
 // TestTwoCirclesBecomeOne: Anna and her friend have each begun a circle, with the same names for themselves and
 // their houses. The friend opens Anna's invite at her own box, and stays logged in through all of it. Then her house burns.
 func TestTwoCirclesBecomeOne(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package appliancetest has the story; make e2e looks at its pages")
-	}
 	dir := t.TempDir()
 	mill, pond := newHouse(t, dir, "mill"), newHouse(t, dir, "pond")
 	anna, friend := newPhone(t, "Anna", ""), newPhone(t, "Annabel", "")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -5,11 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+
+	"redhen/provision/testtier"
 )
 
 // sheet begins a sheet of paper in what Chromium prints.
@@ -20,7 +23,7 @@ var sheet = regexp.MustCompile(`/Type\s*/Page\b`)
 // and nothing sticks out of the sheet, as many as these at most.
 func (p *phone) prints(name string, most int) {
 	p.t.Helper()
-	if testing.Short() {
+	if !testtier.Night {
 		return
 	}
 	ctx, end := context.WithTimeout(p.ctx, patience)

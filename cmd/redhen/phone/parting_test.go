@@ -1,12 +1,11 @@
+//go:build night
+
 package phone
 
 import "testing"
 
 // twoHouses are Anna's and Ben's, each with a phone that is logged in there and a picture kept in both.
-func twoHouses(t *testing.T) (anna, ben *phone, mill, oak *house) {
-	if testing.Short() {
-		t.Skip("package appliancetest has the rules; make e2e looks at the pages")
-	}
+func twoHouses(t testing.TB) (anna, ben *phone, mill, oak *house) {
 	anna, ben, mill, oak = annaAndBen(t, false)
 	ben.logsIn(oak, "ben", bens)
 	ben.open(oak.URL() + "/files")

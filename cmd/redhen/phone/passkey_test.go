@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -68,7 +70,7 @@ func (h *oneHouse) Account(login string) (acc directory.Account, err error) {
 }
 
 // found begins the circle with its keeper, mia.
-func (h *oneHouse) found(t *testing.T) (*account.Accounts, directory.Account) {
+func (h *oneHouse) found(t testing.TB) (*account.Accounts, directory.Account) {
 	t.Helper()
 	hasher := account.NewHasher(account.Cost{Passes: 1, Memory: 64})
 	mia, err := hasher.NewKeeperAccount(t.Context(), "mia", "Mia", "three brown hens")
@@ -90,7 +92,7 @@ func (h *oneHouse) found(t *testing.T) (*account.Accounts, directory.Account) {
 }
 
 // serve opens the door to passkeys at https://localhost, and /mia, which logs mia in.
-func (h *oneHouse) serve(t *testing.T) *httptest.Server {
+func (h *oneHouse) serve(t testing.TB) *httptest.Server {
 	t.Helper()
 	accounts, mia := h.found(t)
 	mux := http.NewServeMux()

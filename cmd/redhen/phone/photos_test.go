@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -13,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"redhen/appliance/photos/phototest"
+	"redhen/provision/testtier"
 )
 
 // TestThirtyPhotos: Anna adds photos, sees them by month, opens one, goes on to the next and
@@ -20,7 +23,7 @@ import (
 func TestThirtyPhotos(t *testing.T) {
 	p, base := withPhotos(t, false)
 	p.findsNothing(base)
-	if testing.Short() {
+	if !testtier.Night {
 		return
 	}
 	p.choosesSeveral(base)
@@ -28,15 +31,7 @@ func TestThirtyPhotos(t *testing.T) {
 	p.opensABrokenOne(base)
 }
 
-// TestThirtyPhotosWithoutScripts is the same in a browser that runs no script.
-func TestThirtyPhotosWithoutScripts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e tells it with scripts switched off, too")
-	}
-	withPhotos(t, true)
-}
-
-func withPhotos(t *testing.T, plain bool) (p *phone, base string) {
+func withPhotos(t testing.TB, plain bool) (p *phone, base string) {
 	mill := newHouse(t, t.TempDir(), "mill")
 	p, base = newPhone(t, "Anna", ""), mill.URL()
 	if plain {
@@ -48,7 +43,7 @@ func withPhotos(t *testing.T, plain bool) (p *phone, base string) {
 	p.sees("Welcome, Anna Brown")
 	p.open(base + "/photos")
 	p.sees("No photos yet")
-	if !testing.Short() {
+	if testtier.Night {
 		p.look("photos-none")
 	}
 	p.addsPhotos(takePhotos(t, 30, time.Date(2024, 7, 30, 15, 0, 0, 0, time.UTC), 3*24*time.Hour))
@@ -63,7 +58,7 @@ func withPhotos(t *testing.T, plain bool) (p *phone, base string) {
 // glances is look; the short run has time for axe alone.
 func (p *phone) glances(page string) {
 	p.t.Helper()
-	if !testing.Short() {
+	if testtier.Night {
 		p.look(page)
 	} else if found := p.axe(); found != "" {
 		p.t.Errorf("%s: axe finds\n%s", page, found)
@@ -71,7 +66,7 @@ func (p *phone) glances(page string) {
 }
 
 // takePhotos writes n photos of several shapes, from a time on backwards.
-func takePhotos(t *testing.T, n int, newest time.Time, apart time.Duration) (paths []string) {
+func takePhotos(t testing.TB, n int, newest time.Time, apart time.Duration) (paths []string) {
 	dir, shapes := t.TempDir(), [][2]int{{160, 120}, {120, 160}, {180, 120}, {160, 120}, {400, 50}, {120, 120}, {30, 200}}
 	for i := range n {
 		when, shape := newest.Add(-apart*time.Duration(i)), shapes[i%len(shapes)]

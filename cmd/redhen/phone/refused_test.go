@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -14,9 +16,6 @@ import (
 // TestTwoHousesRefuseAndTheThirdBurns: Anna and Ben untick Clara, and Dora's house burns. Clara loses nothing, and all are
 // told where her last copy stands. Emil, who wanted one copy only, loses it, and begins anew.
 func TestTwoHousesRefuseAndTheThirdBurns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package appliancetest has the rules; make night looks at the pages")
-	}
 	mill, oak, hill := hostsOfClara(t)
 	p := newPhone(t, "somebody", "")
 	p.logsIn(oak, "clara", claras)
@@ -98,7 +97,7 @@ func (p *phone) beginsAnew(oak *house) {
 }
 
 // hostsOfClara is a circle of three houses, with two people who have no box.
-func hostsOfClara(t *testing.T) (mill, oak, hill *house) {
+func hostsOfClara(t testing.TB) (mill, oak, hill *house) {
 	dir, ctx := t.TempDir(), t.Context()
 	mill, oak, hill = newHouse(t, dir, "mill"), newHouse(t, dir, "oak"), newHouse(t, dir, "hill")
 	must := func(_ any, err error) {
@@ -121,7 +120,7 @@ func hostsOfClara(t *testing.T) (mill, oak, hill *house) {
 }
 
 // untilSpace waits until a box says something of the space of a name.
-func (h *house) untilSpace(t *testing.T, name string, is func(status.Space) bool) {
+func (h *house) untilSpace(t testing.TB, name string, is func(status.Space) bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
 		r, err := h.Status(t.Context())

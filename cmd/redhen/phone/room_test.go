@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -20,7 +22,7 @@ import (
 const megabytes = 6
 
 // saves puts a file of noise into a person's space by WebDAV, and returns in how many houses it is kept.
-func (h *house) saves(t *testing.T, login, password, name string) int {
+func (h *house) saves(t testing.TB, login, password, name string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, h.URL()+"/dav/"+login+"/"+name, io.LimitReader(rand.Reader, megabytes*1e6))
 	if err != nil {
@@ -41,7 +43,7 @@ func (h *house) saves(t *testing.T, login, password, name string) int {
 }
 
 // joins has a box join by commands. Its keeper has Ben's password.
-func (h *house) joins(t *testing.T, inviter *house, place, keeper string) {
+func (h *house) joins(t testing.TB, inviter *house, place, keeper string) {
 	t.Helper()
 	ticket, err := inviter.InviteBox(t.Context(), api.BoxInvite{})
 	if err != nil {
@@ -49,7 +51,7 @@ func (h *house) joins(t *testing.T, inviter *house, place, keeper string) {
 	}
 	name, joined := filepath.Base(h.Dir), make(chan error, 1)
 	go func() { // ends with the command
-		_, err := child.Command(t.Context(), os.Getenv(program), h.Dir, bens+"\n", "join", ticket.Text, "--house", place, "--box", name, "--keeper", keeper)
+		_, err := child.Command(t.Context(), os.Getenv(child.ProgramVariable), h.Dir, bens+"\n", "join", ticket.Text, "--house", place, "--box", name, "--keeper", keeper)
 		joined <- err
 	}()
 	until(t, name+" asks to join", func() bool { return inviter.Approve(t.Context(), name) == nil })
@@ -58,7 +60,7 @@ func (h *house) joins(t *testing.T, inviter *house, place, keeper string) {
 	}
 }
 
-func until(t *testing.T, what string, is func() bool) {
+func until(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for began := time.Now(); !is(); time.Sleep(200 * time.Millisecond) {
 		if time.Since(began) > 2*time.Minute {
@@ -68,7 +70,7 @@ func until(t *testing.T, what string, is func() bool) {
 }
 
 // holds returns the bytes of the chunks at a box, and in how many houses Anna's files are whole.
-func (h *house) holds(t *testing.T) (bytes int64, houses int) {
+func (h *house) holds(t testing.TB) (bytes int64, houses int) {
 	r, _ := h.Status(t.Context()) // an empty one has none
 	for _, house := range r.Houses {
 		if house.Here {
@@ -82,9 +84,6 @@ func (h *house) holds(t *testing.T) (bytes int64, houses int) {
 // TestMyRoomIsMine: Cleo gives 0.02 GB while she keeps more of Anna's. Her box takes no more, Anna reads who
 // can help, and when a fourth house comes the copy moves there.
 func TestMyRoomIsMine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package appliancetest tells it in simulated time; make night looks at its pages")
-	}
 	dir := t.TempDir()
 	mill, oak, hill, quay := newHouse(t, dir, "mill"), newHouse(t, dir, "oak"), newHouse(t, dir, "hill"), newHouse(t, dir, "quay")
 	p := newPhone(t, "Anna", "")
@@ -127,12 +126,9 @@ func TestMyRoomIsMine(t *testing.T) {
 
 // TestTheHenEatsFirst: Anna fills Ben's small disk from her house, and his own pictures are taken all the same.
 func TestTheHenEatsFirst(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package appliancetest tells it in simulated time; make night looks at its pages")
-	}
 	small := t.TempDir()
 	if err := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=240m,mode=700"); err != nil {
-		t.Skipf("a small disk needs the right to mount: %v", err)
+		t.Fatalf("a small disk needs the right to mount: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(small, 0); err != nil {

@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -41,7 +43,7 @@ func (s *stage) Records(_ site.Site, who ident.AccountID) *space.FS {
 // restart makes it another house, which has the same updates in the order of their times.
 func (s *stage) restart() { s.server.Store(updates.New(updates.Config{Sites: s}, press.New(s))) }
 
-func newStage(t *testing.T, app fs.FS, sandbox bool, w *words.Words) *stage {
+func newStage(t testing.TB, app fs.FS, sandbox bool, w *words.Words) *stage {
 	s := &stage{Store: spacetest.New(t)}
 	s.Houses = 3
 	s.restart()
@@ -72,7 +74,7 @@ func newStage(t *testing.T, app fs.FS, sandbox bool, w *words.Words) *stage {
 }
 
 // put stores a file of long ago.
-func (s *stage) put(t *testing.T, path, content string) {
+func (s *stage) put(t testing.TB, path, content string) {
 	files := s.Shown(site.Site{})
 	dir, _ := space.Split(path)
 	_, err := files.ArriveFolder(t.Context(), dir)
@@ -138,9 +140,6 @@ const thrifty = `<!doctype html><meta name="viewport" content="width=device-widt
 </script>`
 
 func TestAnAppHearsEachUpdateOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package site/updates shows the box's part; make e2e the browser's")
-	}
 	p := newPhone(t, "guest", "")
 	for _, sandbox := range []bool{false, true} {
 		s := newStage(t, fstest.MapFS{"index.html": {Data: []byte(thrifty)}}, sandbox, nil)
@@ -205,9 +204,6 @@ const inAnyOrder = `webxdc.getAllUpdates().then((all) => {
 })`
 
 func TestTheStartersThatAreApps(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the long run looks at them")
-	}
 	anna, guest := newPhone(t, "Anna", ""), newPhone(t, "guest", "")
 	open := func(id, title string, w *words.Words) {
 		files, err := starter.Files(id, title, w)

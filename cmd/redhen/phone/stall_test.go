@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -9,7 +11,7 @@ import (
 )
 
 // onALine is Anna, logged in at her box over a line that can fall silent or break.
-func onALine(t *testing.T) (*phone, *line, *house) {
+func onALine(t testing.TB) (*phone, *line, *house) {
 	t.Helper()
 	box := newHouse(t, t.TempDir(), "mill")
 	p := newPhone(t, "Anna", "")
@@ -22,9 +24,6 @@ func onALine(t *testing.T) (*phone, *line, *house) {
 // TestABoxThatDoesNotAnswer: when the box falls silent, the page says so within ten
 // seconds, is quiet when it speaks again, and says of a form that it is still under way.
 func TestABoxThatDoesNotAnswer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e lets a box fall silent")
-	}
 	p, l, _ := onALine(t)
 	p.showsInvite()
 	const silent = "The box has not answered for a while"
@@ -60,9 +59,6 @@ func (p *phone) awaitsGone(text string) {
 // TestAnUploadThatStalls: an upload whose box falls silent, or whose line breaks, is
 // never without words for longer than ten seconds, and then goes on by itself.
 func TestAnUploadThatStalls(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e lets an upload stall")
-	}
 	p, l, box := onALine(t)
 	path := filepath.Join(t.TempDir(), "film.mp4")
 	if err := os.WriteFile(path, bytes.Repeat([]byte("hen "), 1<<20), 0o600); err != nil {

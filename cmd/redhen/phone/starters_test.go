@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -24,7 +26,7 @@ type pressed struct{ *space.FS }
 func (p pressed) Shown(site.Site) *space.FS { return p.FS }
 
 // serveStarter returns the address of a site that is a starter as it comes.
-func serveStarter(t *testing.T, id, title string, w *words.Words) string {
+func serveStarter(t testing.TB, id, title string, w *words.Words) string {
 	store := spacetest.New(t)
 	into := space.New(space.Config{Store: store, Account: "maker"})
 	from, err := starter.Files(id, title, w)
@@ -52,9 +54,6 @@ func serveStarter(t *testing.T, id, title string, w *words.Words) string {
 
 // TestStartersLookWell judges the starters that are pages by day and by night, from a small phone to a wall, and on paper.
 func TestStartersLookWell(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the long run looks at them")
-	}
 	p, german := newPhone(t, "visitor", ""), words.Named("de")
 	for _, c := range []struct {
 		id, title string

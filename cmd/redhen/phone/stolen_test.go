@@ -1,12 +1,11 @@
+//go:build night
+
 package phone
 
 import "testing"
 
 // TestShuttingOutLeadsToTheSecondStep: Anna shuts a phone out, logs out everywhere else, and stays logged in.
 func TestShuttingOutLeadsToTheSecondStep(t *testing.T) {
-	if testing.Short() {
-		t.Skip("package web has the rule; make e2e looks at its pages")
-	}
 	mill, p := newHouse(t, t.TempDir(), "mill"), newPhone(t, "Anna", "")
 	p.claims(mill)
 	p.open(mill.URL() + "/connect")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -19,6 +21,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 
 	"redhen/cmd/redhen/child"
+	"redhen/provision/testtier"
 )
 
 // The people of the story, by the passwords that they choose.
@@ -34,9 +37,9 @@ type house struct {
 	ended bool
 }
 
-func newHouse(t *testing.T, dir, name string) *house {
+func newHouse(t testing.TB, dir, name string) *house {
 	t.Helper()
-	b, err := child.New(t.Context(), os.Getenv(program), dir, name)
+	b, err := child.New(t.Context(), os.Getenv(child.ProgramVariable), dir, name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +56,7 @@ func newHouse(t *testing.T, dir, name string) *house {
 }
 
 // burn kills the box and wipes its disk.
-func (h *house) burn(t *testing.T) {
+func (h *house) burn(t testing.TB) {
 	t.Helper()
 	h.ended = true
 	h.Kill()
@@ -67,15 +70,7 @@ func (h *house) burn(t *testing.T) {
 // burns; Clara goes on at Anna's.
 func TestTheFirstHour(t *testing.T) { story(t, false) }
 
-// TestTheFirstHourWithoutScripts is the same story in browsers that run no script.
-func TestTheFirstHourWithoutScripts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the short run tells the story once: make e2e tells it with scripts switched off, too")
-	}
-	story(t, true)
-}
-
-func story(t *testing.T, plain bool) {
+func story(t testing.TB, plain bool) {
 	dir := t.TempDir()
 	mill, oak := newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
 	anna := newPhone(t, "Anna", mill.HTTP)
@@ -83,7 +78,7 @@ func story(t *testing.T, plain bool) {
 	if plain {
 		anna.withoutJS()
 		ben.withoutJS()
-	} else if !testing.Short() {
+	} else if testtier.Night {
 		anna.slow()
 	}
 	anna.claims(mill)
@@ -305,7 +300,7 @@ func (p *phone) fetches(at *house, path string) []byte {
 }
 
 // drawPictures makes photos that all differ, and returns their paths.
-func drawPictures(t *testing.T, n int) (paths []string) {
+func drawPictures(t testing.TB, n int) (paths []string) {
 	t.Helper()
 	dir := t.TempDir()
 	for i := range n {

@@ -1,12 +1,11 @@
+//go:build night
+
 package phone
 
 import "testing"
 
 // TestSayingHowToBeTold: Anna finds the page, gives her address, reads why a mailbox does not work, and gets a password for the figures.
 func TestSayingHowToBeTold(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make clients has a real mail server; make e2e looks at the page")
-	}
 	mill, p := newHouse(t, t.TempDir(), "mill"), newPhone(t, "Anna", "")
 	p.claims(mill)
 	p.open(mill.URL() + "/me")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package phone
 
 import (
@@ -266,7 +268,7 @@ func (p *phone) gives(base string) {
 }
 
 // textFile makes a file to be sent.
-func textFile(t *testing.T, name, text string) string {
+func textFile(t testing.TB, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

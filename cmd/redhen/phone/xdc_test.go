@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -14,11 +16,8 @@ import (
 // TestChessAtTwoHouses: Anna and Ben play an app that was made for messengers, each at the IP address of their own
 // box. Her house burns, and his move is kept all the same.
 func TestChessAtTwoHouses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make fire has an app at three houses; make e2e this one in browsers")
-	}
 	mill, oak, anna, ben := twoNeighbours(t)
-	if _, err := child.Command(t.Context(), os.Getenv(program), mill.Dir, "", "site", "chess", "--from", "../demo/xdc/chess.xdc", "--as", "anna"); err != nil {
+	if _, err := child.Command(t.Context(), os.Getenv(child.ProgramVariable), mill.Dir, "", "site", "chess", "--from", "../demo/xdc/chess.xdc", "--as", "anna"); err != nil {
 		t.Fatal(err)
 	}
 	anna.open(mill.URL() + "/~chess/")
@@ -51,7 +50,7 @@ func TestChessAtTwoHouses(t *testing.T) {
 }
 
 // twoNeighbours returns a circle of two houses, and their keepers, who are logged in at their own.
-func twoNeighbours(t *testing.T) (mill, oak *house, anna, ben *phone) {
+func twoNeighbours(t testing.TB) (mill, oak *house, anna, ben *phone) {
 	dir := t.TempDir()
 	mill, oak = newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
 	anna, ben = newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)

@@ -1,3 +1,5 @@
+//go:build night
+
 package phone
 
 import (
@@ -10,7 +12,7 @@ import (
 )
 
 // restart starts the box again on the disk it had.
-func (h *house) restart(t *testing.T) {
+func (h *house) restart(t testing.TB) {
 	t.Helper()
 	b, err := child.Start(t.Context(), h.Config)
 	if err != nil {
@@ -29,9 +31,6 @@ func (h *house) off() {
 // their pages: a fire drill, a house that was taken for lost and comes home, two that
 // give each other up, and one that leaves.
 func TestTheYear(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make e2e tells of the whole year")
-	}
 	dir := t.TempDir()
 	mill, oak := newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
 	anna, ben := newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)

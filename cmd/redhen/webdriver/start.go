@@ -40,17 +40,17 @@ type Config struct {
 // port is where the driver listens, on the loopback address of the phone.
 const port = "4444"
 
-// Start starts a browser, which ends with the test. It skips the test with a sentence when
+// Start starts a browser, which ends with the test. It fails the test when
 // the machine has none of this kind.
 func (k Kind) Start(t testing.TB, cfg Config) *Browser {
 	t.Helper()
 	driver, err := find(k.driver, driven(k.driver))
 	if err != nil {
-		t.Skipf("%s: there is no %s; make setup installs it", k.Name, k.driver)
+		t.Fatalf("%s: there is no %s; make setup installs it", k.Name, k.driver)
 	}
 	wants, err := k.wants(cfg)
 	if err != nil {
-		t.Skipf("%s: %v; make setup installs it", k.Name, err)
+		t.Fatalf("%s: %v; make setup installs it", k.Name, err)
 	}
 	home, err := os.MkdirTemp("", "redhen-browser-")
 	if err != nil {
@@ -137,7 +137,7 @@ func run(t testing.TB, cfg Config, env []string, log string, extra *os.File, nam
 func screen(t testing.TB, cfg Config, env []string, log string) string {
 	t.Helper()
 	if _, err := exec.LookPath("Xvfb"); err != nil {
-		t.Skip("there is no Xvfb; make setup installs it")
+		t.Fatal("there is no Xvfb; make setup installs it")
 	}
 	r, w, err := os.Pipe()
 	if err != nil {

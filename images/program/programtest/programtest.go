@@ -15,6 +15,7 @@ import (
 	"redhen/images/bundle"
 	"redhen/images/layout"
 	"redhen/images/program"
+	"redhen/provision/testtier"
 )
 
 // Key signs the releases of tests.
@@ -66,9 +67,7 @@ func UpdateOf(t testing.TB, s program.Stamp, stamped []byte) []byte {
 // root is a squashfs with nothing but a program.
 func root(t testing.TB, stamped []byte) []byte {
 	t.Helper()
-	if _, err := exec.LookPath("mksquashfs"); err != nil {
-		t.Skip("squashfs-tools are not installed: make setup")
-	}
+	testtier.Tool(t, "mksquashfs")
 	tree, packed := t.TempDir(), filepath.Join(t.TempDir(), "root")
 	path := filepath.Join(tree, program.InRoot)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -1,10 +1,8 @@
 package localname
 
 import (
-	"context"
 	"net/netip"
 	"testing"
-	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
 )
@@ -38,34 +36,6 @@ func TestAnswered(t *testing.T) {
 			t.Errorf("%s: got %v", name, a)
 		}
 	}
-}
-
-// TestAskHearsNamesWhereThereIsMulticast: who answers to the name is found, and nobody
-// else; elsewhere it fails in peace.
-func TestAskHearsNamesWhereThereIsMulticast(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	n := New(nil, Fresh)
-	done := make(chan error, 1)
-	go func() { done <- n.Run(ctx) }()
-	defer func() { cancel(); <-done }()
-	ask := func(label string) []netip.Addr {
-		short, stop := context.WithTimeout(ctx, 300*time.Millisecond)
-		defer stop()
-		heard, err := Ask(short, label)
-		if err != nil {
-			t.Skip("no multicast here: ", err)
-		}
-		return heard
-	}
-	for range 10 {
-		if len(ask(Fresh)) > 0 {
-			if heard := ask("nobody-has-this-name"); len(heard) > 0 {
-				t.Errorf("%v answer to a name that nobody has", heard)
-			}
-			return
-		}
-	}
-	t.Skip("no answer; multicast is not carried here")
 }
 
 func FuzzAnswered(f *testing.F) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package pcp
 
 import (
@@ -8,18 +10,18 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"redhen/provision/testtier"
 )
 
 // alone moves the test's goroutine into a network namespace of its own, which ends with it:
 // its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
 func alone(t *testing.T) {
 	t.Helper()
-	if _, err := exec.LookPath("ip"); err != nil {
-		t.Skip("ip is not installed: make setup")
-	}
+	testtier.Tool(t, "ip")
 	runtime.LockOSThread()
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skipf("this machine gives no network namespace: %v", err)
+		t.Fatalf("this machine gives no network namespace: %v", err)
 	}
 }
 

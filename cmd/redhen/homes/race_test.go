@@ -1,5 +1,0 @@
-//go:build race
-
-package homes
-
-const raced = true

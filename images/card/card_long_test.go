@@ -1,0 +1,29 @@
+//go:build long
+
+package card
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"redhen/images/layout"
+	"redhen/provision/testtier"
+)
+
+// TestLinuxReadsTheFAT asks tools that have nothing in common with ours.
+func TestLinuxReadsTheFAT(t *testing.T) {
+	mcopy := testtier.Tool(t, "mcopy")
+	f := image(t, many())
+	at := fmt.Sprintf("%s@@%d", f.Name(), int64(layout.BootStart))
+	for name, want := range many() {
+		cmd := exec.Command(mcopy, "-n", "-i", at, "::"+name, "-")
+		cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
+		got, err := cmd.Output()
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: %d bytes, %v; want %d", name, len(got), err, len(want))
+		}
+	}
+}

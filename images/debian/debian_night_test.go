@@ -1,0 +1,85 @@
+//go:build night
+
+package debian
+
+import (
+	"debug/elf"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// Nothing of what programs and drivers load is missing in the image.
+func TestNoLibraryIsMissing(t *testing.T) {
+	if Missing() != "" {
+		t.Fatal("apt is not here")
+	}
+	for _, arch := range []string{"amd64", "arm64"} {
+		s := &Store{Strict: true}
+		tree := t.TempDir()
+		if err := os.MkdirAll(filepath.Join(tree, "lib"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.AddWifi(t.Context(), arch, tree); err != nil {
+			t.Fatal(err)
+		}
+		for _, program := range []string{"usr/sbin/wpa_supplicant", "usr/sbin/hostapd"} {
+			needs(t, tree, arch, program, map[string]bool{})
+		}
+		if _, err := os.Stat(filepath.Join(tree, "lib/firmware/regulatory.db")); err != nil {
+			t.Error(err)
+		}
+		if arch == "arm64" {
+			everyRadio(t, tree)
+		}
+	}
+}
+
+// everyRadio looks for the firmware of each board as its driver does (brcmfmac/firmware.c): by the
+// chip (sdio.c) and the first name in the board's device tree, then by the chip alone.
+func everyRadio(t *testing.T, tree string) {
+	t.Helper()
+	there := func(name string) bool {
+		st, err := os.Stat(filepath.Join(tree, "lib/firmware/brcm/brcmfmac"+name))
+		return err == nil && st.Size() > 0
+	}
+	for chip, boards := range map[string][]string{
+		"43430": {"3-model-b", "model-zero-2-w"},
+		"43455": {"3-model-a-plus", "3-model-b-plus", "4-model-b", "4-compute-module", "5-model-b", "500", "5-compute-module", "one-to-come"},
+		"43456": {"400", "4-compute-module"},
+	} {
+		for _, board := range boards {
+			for _, ext := range []string{".bin", ".txt", ".clm_blob"} {
+				if !there(chip+"-sdio.raspberrypi,"+board+ext) && !there(chip+"-sdio"+ext) {
+					t.Errorf("%s with the chip %s has no %s", board, chip, ext)
+				}
+			}
+		}
+	}
+}
+
+// needs looks that all libraries of a program, and theirs, are in a tree.
+func needs(t *testing.T, tree, arch, name string, seen map[string]bool) {
+	t.Helper()
+	if seen[name] {
+		return
+	}
+	seen[name] = true
+	f, err := elf.Open(filepath.Join(tree, name))
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	defer f.Close()
+	libs, err := f.ImportedLibraries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, lib := range libs {
+		path := "usr/lib/" + triple(arch) + "/" + lib
+		if lib == loader(arch) {
+			path = loaderPath(arch)
+		}
+		needs(t, tree, arch, path, seen)
+	}
+}

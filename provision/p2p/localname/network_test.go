@@ -1,0 +1,36 @@
+//go:build long
+
+package localname
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// inOwnNetwork keeps a test's multicast off the machine's network. It runs the test again in a new
+// process with a network namespace of its own. It returns true in that process, and false in the
+// first one.
+func inOwnNetwork(t *testing.T) bool {
+	const inside = "REDHEN_TEST_INSIDE"
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(`link add lan type veth peer name port
+		addr add 192.0.2.7/24 dev lan
+		link set lo up
+		link set lan up
+		link set port up
+		route add default dev lan
+`)
+	entered := os.Getenv(inside) != ""
+	if !entered {
+		cmd = exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), inside+"=1")
+		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	return entered
+}

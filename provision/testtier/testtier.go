@@ -1,0 +1,49 @@
+// Package testtier tells a test which tier it was built for.
+//
+// Build tags select the tiers. A test that belongs to one tier as a whole is in a file with that
+// tag. A test that runs in several tiers at different sizes reads [Long] or [Night].
+//
+//	(none)  make test: needs only Go, no root; a test takes a few seconds at most
+//	long    .ci/run: slower tests, and those that need root or other programs
+//	e2e     .ci/run: real processes with real clients, browsers and virtual machines
+//	night   make night-NAME: everything that is too slow for .ci/run
+//
+// Files with the constraint "!race || long" are in the default tier, but take too long under the
+// race detector for .ci/run. The job night-race covers them.
+package testtier
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Tool returns the path of a program that the test needs. A missing program fails the test.
+func Tool(t testing.TB, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		t.Fatalf("%v; make setup installs it", err)
+	}
+	return path
+}
+
+// Limit checks a measured time or amount of memory. Such figures depend on the machine's load, so
+// only a benchmark fails when got exceeds limit. A test that shares the scenario logs the figure.
+func Limit[N ~int64](t testing.TB, what string, got, limit N) {
+	t.Helper()
+	b, ok := t.(*testing.B)
+	if !ok {
+		t.Logf("%s: %v (limit in benchmarks: %v)", what, got, limit)
+		return
+	}
+	value, unit := float64(got)/(1<<20), "MiB"
+	if d, ok := any(got).(time.Duration); ok {
+		value, unit = d.Seconds(), "s"
+	}
+	b.ReportMetric(value, strings.ReplaceAll(what, " ", "-")+"-"+unit)
+	if got > limit {
+		b.Errorf("%s: %v, want at most %v", what, got, limit)
+	}
+}

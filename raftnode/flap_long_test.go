@@ -1,0 +1,85 @@
+//go:build long
+
+package raftnode_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/raftnodetest"
+)
+
+// The line between two houses comes and goes for five minutes, while people at both write
+// and look. Nothing is lost or there twice, no file that somebody has seen goes away again, and the boxes
+// say no more to each other than what is new costs.
+func TestALineThatComesAndGoes(t *testing.T) {
+	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		a, b := c.Box("a"), c.Box("b")
+		waitAllVote(t, ctx, c.All(), ident.CircleShard)
+		space := newSpace(t, ctx, c, 2)
+		waitAllVote(t, ctx, c.All(), space)
+		before := c.Mesh.Traffic(a.Key.BoxID(), b.Key.BoxID())
+		stop := make(chan struct{})
+		var people sync.WaitGroup
+		written := make([]int, 2)
+		for i, at := range c.All() {
+			people.Go(func() { written[i] = writeAndLook(t, ctx, at, space, stop) })
+		}
+		rng := rand.New(rand.NewPCG(1, 1))
+		flaps := 0
+		for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); flaps++ {
+			c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+			time.Sleep(time.Duration(rng.IntN(8000)) * time.Millisecond)
+			c.Mesh.Heal()
+			time.Sleep(time.Duration(rng.IntN(5000)) * time.Millisecond)
+		}
+		close(stop)
+		people.Wait()
+		until(t, ctx, "every write settled", func() bool { ok, err := c.Settled(ctx, space); return ok && err == nil })
+		until(t, ctx, "both the same", func() bool { ok, err := c.Same(space); return ok && err == nil })
+		for _, at := range c.All() {
+			if got, want := len(shownAt(t, ctx, at, space)), written[0]+written[1]; got != want {
+				t.Errorf("%s shows %d files, want %d", at.Name, got, want)
+			}
+		}
+		after := c.Mesh.Traffic(a.Key.BoxID(), b.Key.BoxID())
+		frames, bytes := after.Frames-before.Frames, after.FrameBytes-before.FrameBytes+after.StreamBytes-before.StreamBytes
+		t.Logf("the line went %d times; %v files; %d frames, %d bytes one way", flaps, written, frames, bytes)
+		if frames > 5*60*20 || bytes > int64(written[0]+written[1])*2000 {
+			t.Errorf("a storm: %d frames, %d bytes", frames, bytes)
+		}
+	})
+}
+
+// writeAndLook writes a file, twice a second, and looks whether all is there that was.
+func writeAndLook(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) (n int) {
+	seen := map[string]bool{}
+	for ; ; n++ {
+		select {
+		case <-stop:
+			return n
+		case <-time.After(500 * time.Millisecond):
+		}
+		name := fmt.Sprintf("%s %03d", at.Name, n)
+		if _, kept, err := at.Put(ctx, space, name, []byte(name)); err != nil || kept < 1 {
+			t.Errorf("put %s: kept in %d houses, %v", name, kept, err)
+		}
+		now := shownAt(t, ctx, at, space)
+		for _, name := range slices.Sorted(maps.Keys(seen)) {
+			if !now[name] {
+				t.Errorf("%s has seen %q, which is gone", at.Name, name)
+			}
+		}
+		if !now[name] {
+			t.Errorf("%s does not show %q, which was written there", at.Name, name)
+		}
+		seen = now
+	}
+}
