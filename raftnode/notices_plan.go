@@ -16,9 +16,9 @@ const askEvery = 4 * time.Second
 // doubt is a space of which no box may have anything.
 type doubt struct {
 	directory.LoseSpace
-	holders []placement.Replica // placed, and at boxes of the circle
-	members []ident.BoxID       // all boxes of the circle
-	roster  int                 // its length
+	holders []ident.BoxID       // placed, and in the circle
+	circle  directory.Placement // of the circle's shard, which every member holds
+	roster  int                 // the length of the roster
 }
 
 // heed returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
@@ -76,7 +76,11 @@ func wholeAt(answers []Status, s placement.Space) (whole []ident.BoxID) {
 	for _, st := range answers {
 		lead := st.shard(s.ID)
 		for _, m := range lead.Members {
-			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool { return r.ID == m.Replica && r.Box == m.Box })
+			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
+				// With fewer than three voters, an old voter stands in for good for a new one that
+				// is placed at its box (see makeWay).
+				return r.Box == m.Box && (r.ID == m.Replica || m.Voter && r.Role == placement.Voter)
+			})
 			if lead.Leads && !lead.Apart && placed && m.Alive && m.Complete() {
 				whole = append(whole, m.Box)
 			}
@@ -98,19 +102,16 @@ func (st Status) shard(id ident.ShardID) (sh ShardStatus) {
 // first replica is placed, because that replica has a state or creates one.
 func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt) {
 	r := v.Roster()
-	var members []ident.BoxID
-	for _, b := range r.Members() {
-		members = append(members, b.ID)
-	}
-	if v.Level() < 2 || len(members) == len(boxes) && r.Era() == 0 {
+	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
 		return nil
 	}
+	circle, _ := v.Placement(ident.CircleShard)
 	for _, s := range v.Spaces() {
 		p, _ := v.Placement(s.ID)
-		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, members: members, roster: r.Len()}, false
+		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, circle: circle, roster: r.Len()}, false
 		for _, one := range p.Replicas {
 			if r.Active(one.Box) {
-				d.holders, begun = append(d.holders, one), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
+				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
 			}
 		}
 		if p.Loss == nil && !begun && (ns.held[s.ID] != d.roster || len(d.holders) == 0) {
@@ -125,18 +126,19 @@ func (ns *notices) judge(ctx context.Context, d doubt, answers []Status) {
 	silent := func(box ident.BoxID) bool {
 		return !slices.ContainsFunc(answers, func(st Status) bool { return st.Box == box })
 	}
-	mayExist := slices.ContainsFunc(d.holders, func(r placement.Replica) bool { return silent(r.Box) })
+	mayExist := slices.ContainsFunc(d.holders, silent)
 	for _, st := range answers {
 		sh := st.shard(d.Space)
 		// An empty replica never forgets its last leader. That leader counts only if its box is
 		// in the circle and has not answered for itself.
-		mayExist = mayExist || slices.Contains(d.members, sh.Leader) && silent(sh.Leader)
+		mayExist = mayExist || d.circle.NumberAt(sh.Leader) != 0 && silent(sh.Leader)
 		if sh.Applied == 0 && sh.Failed == "" {
 			continue
 		}
 		mayExist = true
-		// A replica that is not the placed one is about to end, so the space is checked again.
-		if slices.ContainsFunc(d.holders, func(r placement.Replica) bool { return r.Box == st.Box && r.ID == sh.Replica }) {
+		// A box that has not taken its place in the circle yet is about to retire its replicas, so
+		// the space must be checked again.
+		if slices.Contains(d.holders, st.Box) && st.shard(ident.CircleShard).Replica == d.circle.NumberAt(st.Box) {
 			ns.held[d.Space] = d.roster
 		}
 	}

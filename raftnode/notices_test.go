@@ -3,12 +3,14 @@ package raftnode_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/directory"
+	"redhen/raftnode/placement"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -167,5 +169,28 @@ func TestAFireBeginsTheNoticeAgain(t *testing.T) {
 		allDone(r.T, r.c.Gone(r.ctx, "c", ""))
 		time.Sleep(80 * 24 * noticeHour)
 		mustGet(r.T, r.ctx, r.c.Box("a"), r.space, "photo", pattern(100_000))
+	})
+}
+
+// A house that returns right after a takeover is placed under a new replica ID, while its old
+// replica goes on voting. That replica is a complete copy, so a refused one elsewhere may go.
+func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
+	withFiles(t, "a b", 2, func(f files) {
+		a, b := f.c.Box("a"), f.c.Box("b")
+		f.put("a", "photo", "bytes")
+		var p directory.Placement
+		f.check(a.Node.Directory(func(v directory.View) error {
+			p, _ = v.Placement(f.space)
+			return nil
+		}))
+		p.Replicas[slices.IndexFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b.Key.BoxID() })].ID = p.Next
+		renumber := directory.SetPlacement{Shard: f.space, If: p.Version, Replicas: p.Replicas, Next: p.Next + 1}
+		if out, err := a.Node.Command(f.ctx, directory.Command{SetPlacement: &renumber}); err != nil || out.Code != directory.Done {
+			f.Fatalf("renumber: %v, %v", out.Code, err)
+		}
+		refuse(f.T, f.ctx, a, a.Account)
+		wantCopies(f.T, f.ctx, a, f.space, 1)
+		wait(f.T, f.ctx, "only b holds the space", func() (bool, error) { return f.c.Holders(f.ctx, f.space, "b") })
+		mustGet(f.T, f.ctx, b, f.space, "photo", []byte("bytes"))
 	})
 }
