@@ -22,7 +22,7 @@ var runtimeFile string
 type patch struct{ file, old, new string }
 
 var patches = []patch{
-	// Random numbers. Names of temporary files stay random, because processes share a directory.
+	// Random numbers.
 	{"runtime/rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if inSeededBubble() {
 		return seededHash()
@@ -31,11 +31,10 @@ var patches = []patch{
 }
 
 //go:nosplit
-//go:linkname unseededRand
 func unseededRand() uint64 {`},
 	{"math/rand/rand.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.seededDraw\n"},
 	{"math/rand/v2/rand.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.seededDraw\n"},
-	{"os/tempfile.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.unseededRand\n"},
+	{"os/tempfile.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.seededDraw\n"},
 
 	// The keys of the hash functions, and with them the order of large maps.
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(splitMix(uint64(i) + 1))"},
@@ -58,6 +57,10 @@ func unseededRand() uint64 {`},
 	{"runtime/proc.go", "func retake(now int64) uint32 {", "func retake(now int64) uint32 {\nif seeding.on { return 0 }"},
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&", "if !seeding.on && pp.schedtick%61 == 0 &&"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n\treturn nanotime()", "func internal_sync_nanotime() int64 {\n\treturn mutexNanotime()"},
+
+	// When the run queue overflows, goroutines from outside the bubble affect which half is deferred.
+	{"runtime/runtime2.go", "[256]guintptr", "[2048]guintptr"},
+	{"runtime/proc.go", "[256]guintptr", "[2048]guintptr"},
 
 	// Garbage collection.
 	{"runtime/mgc.go", "func (t gcTrigger) test() bool {", "func (t gcTrigger) test() bool {\nif seeding.on && t.kind != gcTriggerCycle { return false }"},

@@ -19,11 +19,19 @@ import (
 
 // Run calls fn in a synctest bubble on one processor, with crypto/rand seeded. If [Exact] is true,
 // the seed also determines math/rand, map order and scheduling. Run changes process-wide state, so
-// t must not be a parallel test.
+// t must not be a parallel test, and fn must not rely on the working directory.
 func Run(t *testing.T, seed uint64, fn func(*testing.T)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	cryptotest.SetGlobalRandom(t, seed)
+	private := t.TempDir()
 	startSeeding(seed)
 	defer stopSeeding()
-	synctest.Test(t, fn)
+	synctest.Test(t, func(inner *testing.T) {
+		if Exact {
+			// Paths end up in map keys and error messages, so they must not vary either.
+			inner.Chdir(private)
+			inner.Setenv("GOTMPDIR", ".")
+		}
+		fn(inner)
+	})
 }
