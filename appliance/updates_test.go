@@ -256,6 +256,7 @@ func TestAReleaseGoesFromFriendToFriend(t *testing.T) {
 	if err := oak.turn(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
+	awaits(t, "the first knows that the turn is free", func() bool { return hen.turn(t.Context(), true) == nil })
 	if status, _, text := hen.do(t, "PUT", "/update", password, bytes.NewReader(release(t, 11))); status != 200 {
 		t.Fatalf("the keeper of the first: %d %s", status, text)
 	}
