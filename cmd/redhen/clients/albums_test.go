@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/status"
 	"redhen/provision/testtier"
 )
 
@@ -269,7 +270,8 @@ func (c *circle) albumAtAHouseAlone(t *testing.T) {
 }
 
 func (c *circle) aHundredAlbums(t testing.TB) {
-	c.awaitSafe(0) // two boxes may have just restarted, and a new album needs a quorum
+	// Two boxes may have just restarted, and a new album needs a quorum.
+	c.await(0, "all houses are back", status.Report.Settled)
 	h := c.host(t)
 	for i := range 100 {
 		h.shows(fmt.Sprint("Year ", 1927+i))

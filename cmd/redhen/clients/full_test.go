@@ -123,15 +123,14 @@ func TestAFullDisk(t *testing.T) {
 		if err != nil || a.code != http.StatusInsufficientStorage || !strings.Contains(a.said, "There is no room left for this. Nothing was changed or lost.") {
 			t.Errorf("what fits nowhere: %v, %v", a, err)
 		}
+		// Right after a restart the box has heard only some houses, and the sentence is about that.
 		c.await(0, "the disk is full", func(r status.Report) bool {
-			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
+			return strings.Contains(r.Sentence, "This house is full.") &&
+				slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
 		})
 		said := c.says(0)
 		if !strings.Contains(said, "The disk of hen is full") || !strings.Contains(said, "if enough other houses have room for it") {
 			t.Errorf("redhen status says:\n%s", said)
-		}
-		if r := c.report(0); !strings.Contains(r.Sentence, "This house is full.") {
-			t.Errorf("says only: %s", r.Sentence)
 		}
 	}
 	refusal()
