@@ -10,7 +10,6 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/cmd/redhen/webdriver"
-	"redhen/provision/testtier"
 )
 
 // The passwords that people choose.
@@ -44,9 +43,6 @@ func letIn(t *testing.T, k webdriver.Kind, cfg webdriver.Config) {
 	ben.isCalm("All yours is in 2 houses.")
 	code := hill.gift(first)
 	hill.person(k, "clara", cfg).receives(code)
-	if !testtier.Night {
-		return
-	}
 	anna.sendsPhotos("mill-lane.local")
 	// At another house they are who they are.
 	guest := oak.person(k, "guest", cfg)

@@ -88,7 +88,7 @@ func (p *person) fail(what string) {
 	p.t.Fatalf("%s: %s\n%s says:\n%s", p.kind.Name, what, at, child.LastLines(p.text(), 25))
 }
 
-// looks keeps pictures of a page in out/screens, in the long run. Chromium's show all of it,
+// looks keeps pictures of a page in out/screens, in the night tier. Chromium's show all of it,
 // in light and dark colours.
 func (p *person) looks(page string) {
 	if !testtier.Night {

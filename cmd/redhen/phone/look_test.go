@@ -27,7 +27,7 @@ func call[P, R any](p *phone, what string, cmd cdp.Command[P, R], params P) {
 
 // look judges the page that is open: axe finds nothing, nothing sticks out
 // sideways, everything that is touched is large enough; and keeps pictures of it.
-// The long run looks by day and by night, at the phone and at a desk.
+// The night tier checks light and dark colours, on a phone and on a desktop.
 func (p *phone) look(page string) {
 	p.t.Helper()
 	if p.looked[page] {

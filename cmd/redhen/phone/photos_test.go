@@ -19,7 +19,7 @@ import (
 )
 
 // TestThirtyPhotos: Anna adds photos, sees them by month, opens one, goes on to the next and
-// gives it a heart. The long run goes on with some hundred.
+// gives it a heart. The night tier goes on with some hundred.
 func TestThirtyPhotos(t *testing.T) {
 	p, base := withPhotos(t, false)
 	p.findsNothing(base)
@@ -55,7 +55,7 @@ func withPhotos(t testing.TB, plain bool) (p *phone, base string) {
 	return p, base
 }
 
-// glances is look; the short run has time for axe alone.
+// glances is look; outside the night tier only axe checks the page.
 func (p *phone) glances(page string) {
 	p.t.Helper()
 	if testtier.Night {
