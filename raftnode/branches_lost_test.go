@@ -7,6 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
+	"redhen/raftnode/directory"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -60,4 +61,35 @@ func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A house merges before the other house's space has begun a new era without it. Its old replica is
+// then a branch, and will never vote again, although its box is back in the circle.
+func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
+	withFiles(t, "a b", 2, func(f files) {
+		a, b := f.c.Box("a"), f.c.Box("b")
+		f.put("a", "before", "1")
+		f.cutOff("a")
+		f.check(a.TakeOver(f.ctx, b.Key.BoxID()))
+		until(f.T, f.ctx, "a leads", func() bool { return shardAt(f.T, f.ctx, a, f.space).Leads })
+		f.put("a", "alone", "2")
+
+		b.Stop() // after a start, the space waits some seconds for a leader
+		f.check(b.Start())
+		f.check(b.TakeOver(f.ctx, a.Key.BoxID()))
+		until(f.T, f.ctx, "the planner removes a's replica", func() (removed bool) {
+			f.check(b.Node.Directory(func(v directory.View) error {
+				p, _ := v.Placement(f.space)
+				removed = p.NumberAt(a.Key.BoxID()) == 0
+				return nil
+			}))
+			return removed
+		})
+		f.c.Mesh.Heal()
+		f.check(f.c.MergeInto(f.ctx, "a"))
+
+		until(f.T, f.ctx, "the branches are merged", func() bool { return len(branchesAt(f.T, a)) == 0 })
+		f.together()
+		f.wantTexts("b", "1", "2")
+	})
 }

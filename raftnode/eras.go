@@ -15,6 +15,7 @@ type eras struct {
 	settler   *settler
 	copies    *copies
 	branches  *branches
+	reporter  *reporter
 	lifecycle *lifecycle
 }
 

@@ -181,8 +181,11 @@ func TestChangingSidesOutlivesTrouble(t *testing.T) {
 // Whoever takes an entry out of its log cannot know whether a leader that has forgotten it had answered.
 func TestAWriteThatRaftTakesBackIsOfferedAgain(t *testing.T) {
 	withCards(t, "of another box", func(s *cards) {
-		s.write(s.a, 5, 2) // leadership follows it
-		time.Sleep(time.Second)
+		until(s.T, s.ctx, "leadership follows the writer to a", func() bool {
+			s.write(s.a, 5, 2)
+			time.Sleep(time.Second)
+			return shardAt(s.T, s.ctx, s.a, s.space).Leads
+		})
 		s.b.Stop()
 		putBack, err := s.b.CopyCard()
 		allWell(s.T, err)
@@ -191,13 +194,14 @@ func TestAWriteThatRaftTakesBackIsOfferedAgain(t *testing.T) {
 			return from != s.a.Key.BoxID() || !raftnode.HasRaft(frame)
 		})
 		go s.b.Put(s.ctx, s.space, "taken back", pattern(10)) // ends with the box
-		time.Sleep(time.Second)
+		time.Sleep(100 * time.Millisecond) // too short for an election, which b's old card would miss
 		s.files["taken back"] = pattern(10)
-		s.a.Crash()
 		s.b.Crash()
+		s.a.Crash()
 		allWell(s.T, putBack())
 		s.Mesh.SetFilter(nil)
 		s.on(s.b)
+		wait(s.T, s.ctx, "the others have a leader", func() (bool, error) { return s.Led(s.ctx, s.space, "b", "c") })
 		s.on(s.a)
 		s.whole()
 		s.neverParted()

@@ -151,6 +151,9 @@ func (e *eras) enoughVote(ctx context.Context, rep *replica, others []ident.BoxI
 // to boxes that left the circle, or are taken for lost, where it has most of what is left; on the loop.
 func (e *eras) offerAll() {
 	for shard, g := range e.loop.groups {
+		if shard != ident.CircleShard && g.leaderless() {
+			e.findReplaced(g)
+		}
 		g.doubtLeader()
 		if shard == ident.CircleShard || g.standing != placed && g.standing != unplaced || g.rep.failure() != nil || !g.found && !(g.leaderless() && g.lostMost()) {
 			continue
@@ -205,7 +208,11 @@ func (g *group) voterBoxes() []ident.BoxID {
 	}
 	var boxes []ident.BoxID
 	for _, id := range ids {
-		boxes = append(boxes, g.boxOf(id))
+		box := g.boxOf(id)
+		if g.replaced[id] {
+			box = "" // see directory.BeginEra
+		}
+		boxes = append(boxes, box)
 	}
 	return boxes
 }

@@ -47,7 +47,7 @@ func (e *eras) fetchTwins(ctx context.Context, came inLaws) {
 // stillThere reports whether a box is in the circle, with the replica by which the group counts it. A group that
 // has decided nothing since a parting counts replicas that became branches when their boxes came back.
 func (g *group) stillThere(box ident.BoxID) bool {
-	if !g.peers.Active(box) {
+	if !g.peers.Active(box) || g.replaced[g.mem.ReplicaOf(box)] {
 		return false
 	}
 	var before ident.ReplicaID

@@ -36,6 +36,9 @@ type group struct {
 	unled    bool // it lost its place while no other box led it: its state is compared before it goes
 	found    bool // the circle takes its space for lost: it offers an era
 
+	// replaced is true for a voter whose box holds a newer replica, and false while that box is being asked.
+	replaced map[ident.ReplicaID]bool
+
 	eager  int // ticks in which a fresh shard's first replica asks for votes at once
 	asleep bool
 	calm   int // ticks in a row in which there was nothing to do
@@ -70,6 +73,7 @@ type writerRun struct {
 func (l *loop) newGroup(rep *replica) (*group, error) {
 	g := &group{
 		base: l.base, loop: l, rep: rep, shard: rep.Shard, id: rep.ID,
+		replaced: map[ident.ReplicaID]bool{},
 		hints:    map[ident.ReplicaID]ident.BoxID{},
 		sending:  map[ident.ReplicaID]time.Time{},
 		complete: map[ident.ReplicaID]completeness{},

@@ -111,6 +111,7 @@ var mutants = []mutant{
 	{name: "a copy that comes back is thrown away", story: "TestALostSpaceComesBackWithItsBox",
 		does: `loss = &directory.Vacancy{Refused: []ident.BoxID{sw.cfg.Box}}`},
 	{name: "leave a lost space with a branch lost", story: "TestMerge_RestoresSpaceThatOnlyTheBranchHas", does: skip},
+	{name: "wait for a voter that was replaced", story: "TestMerge_RightAfterTakeoverBeginsAnEra", does: `replaced = false`},
 	{name: "a tick comes too late", story: "TestATickSavesTheLastCopy", in: "directory", does: skip},
 	{name: "two voters in a house", story: circles, does: always},
 	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},

@@ -87,7 +87,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.reporter = &reporter{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, upkeep: n.upkeep}
 	n.notices = &notices{base: b, settler: n.settler, reporter: n.reporter, held: map[ident.ShardID]int{}}
 	n.lifecycle = &lifecycle{b, n.loop, n.diary, n.branches}
-	n.eras = &eras{b, n.loop, n.settler, n.copies, n.branches, n.lifecycle}
+	n.eras = &eras{b, n.loop, n.settler, n.copies, n.branches, n.reporter, n.lifecycle}
 	n.healer = &healer{b, n.loop, n.settler, n.copies, n.spaces, n.reporter, n.lifecycle, n.eras}
 	n.steward = &steward{base: b, loop: n.loop, settler: n.settler, spaces: n.spaces, upkeep: n.upkeep, lifecycle: n.lifecycle, eras: n.eras}
 	n.wire()

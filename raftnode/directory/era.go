@@ -20,6 +20,8 @@ type Takeover struct {
 // BeginEra begins a new era of a space that lost most of its voters, from the
 // replica of one box that is left. Voters are the boxes that vote in it, by the word
 // of that replica; most of them must be out of the circle, unless the space is lost.
+// An empty ID stands for a voter whose box has replaced it with a newer replica. Every
+// release counts that as out of the circle.
 type BeginEra struct {
 	Shard   ident.ShardID   `cbor:"1,keyasint"`
 	If      uint64          `cbor:"2,keyasint"` // Placement.Version
