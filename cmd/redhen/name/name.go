@@ -211,7 +211,7 @@ func StartAuthority(dir string, valid time.Duration) (*Pebble, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.server = &http.Server{Handler: door.Handler(), ErrorLog: quiet}
+	p.server = &http.Server{Handler: withPaddedSerials(store, door.Handler()), ErrorLog: quiet}
 	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // ends with Close
 	return p, nil
 }
