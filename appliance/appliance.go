@@ -113,9 +113,6 @@ func (c *Config) validate() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if c.Underlay == nil {
-		c.Underlay = func(links p2p.Config) p2p.Config { return links }
-	}
 	if c.Room == nil {
 		c.Room = room(c.Dir)
 	}
@@ -303,7 +300,10 @@ func (a *Appliance) openLinks() (err error) {
 	if a.keyless {
 		links = p2p.Config{Key: a.key, Port: a.cfg.P2P, ListenIP: a.cfg.Listen, Logger: a.log}
 	}
-	if a.host, err = p2p.New(a.cfg.Underlay(links)); err != nil {
+	if a.cfg.Underlay != nil {
+		links = a.cfg.Underlay(links)
+	}
+	if a.host, err = p2p.New(links); err != nil {
 		return callersError{err}
 	}
 	if a.peers, err = transport.New(transport.Config{Host: a.host, Logger: a.log}); err != nil {

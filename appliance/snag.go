@@ -24,7 +24,9 @@ func (a *Appliance) snag() firstboot.Snag {
 	if a.air != nil {
 		w.Air, w.Radio = a.air.State()
 	}
-	if on, err := net.Interfaces(); err == nil {
+	if a.cfg.Underlay != nil {
+		w.Addressed = true // a simulated network does not depend on this machine's interfaces
+	} else if on, err := net.Interfaces(); err == nil {
 		for _, i := range on {
 			w.Addressed = w.Addressed || addressed(i)
 		}
