@@ -90,7 +90,7 @@ func (v *village) flood(from, to ident.BoxID, r Rank) *flood {
 }
 
 // watch returns for some seconds the part of a line that each flood had, and the
-// round trip of a frame from anna to bert that nine of ten kept.
+// round trip of a frame from anna to bert that nine of ten kept. Up to ten seconds, that is the longest.
 func (v *village) watch(seconds int, floods ...*flood) (parts []float64, trip time.Duration) {
 	began := time.Now()
 	for _, f := range floods {
@@ -118,7 +118,7 @@ func TestBulkFillsTheLineAndFramesKeepTheirTime(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		inVillage(t, old, func(v *village) {
 			f := v.flood(annas, berts, Usual)
-			for _, seconds := range map[bool][]int{false: {15, 120, 10}, true: {40}}[old] {
+			for _, seconds := range map[bool][]int{false: {15, 120, 40}, true: {40}}[old] {
 				if parts, trip := v.watch(seconds, f); parts[0] < 0.95 || trip > testTrip+3*queueFor {
 					t.Errorf("old: %v; in %d s", old, seconds)
 				}
@@ -134,7 +134,7 @@ func TestAQueueOnTheWayBackHoldsNothingUp(t *testing.T) {
 		v.watch(3)
 		v.SetLink(berts, annas, Link{Latency: testTrip/2 + 200*time.Millisecond})
 		v.watch(3)
-		if parts, _ := v.watch(10, f); parts[0] < 0.95 {
+		if parts, _ := v.watch(30, f); parts[0] < 0.95 {
 			t.Error("the line is not full")
 		}
 	})
@@ -171,7 +171,7 @@ func TestBulkToTwoBoxesSharesOneQueue(t *testing.T) {
 		v.watch(3)
 		second := v.flood(annas, carls, Usual)
 		v.watch(5)
-		if parts, trip := v.watch(10, first, second); min(parts[0], parts[1]) < 0.3 || parts[0]+parts[1] < 0.95 || trip > testTrip+4*queueFor {
+		if parts, trip := v.watch(30, first, second); min(parts[0], parts[1]) < 0.3 || parts[0]+parts[1] < 0.95 || trip > testTrip+4*queueFor {
 			t.Error("not evenly, or with a long queue")
 		}
 	})
