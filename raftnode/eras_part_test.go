@@ -194,7 +194,7 @@ func TestAWriteThatRaftTakesBackIsOfferedAgain(t *testing.T) {
 			return from != s.a.Key.BoxID() || !raftnode.HasRaft(frame)
 		})
 		go s.b.Put(s.ctx, s.space, "taken back", pattern(10)) // ends with the box
-		time.Sleep(100 * time.Millisecond) // too short for an election, which b's old card would miss
+		time.Sleep(100 * time.Millisecond)                    // too short for an election, which b's old card would miss
 		s.files["taken back"] = pattern(10)
 		s.b.Crash()
 		s.a.Crash()
