@@ -50,10 +50,14 @@ func unseededRand() uint64 {`},
 
 	// The scheduler's random choices.
 	{"runtime/select.go", "cheaprandn(", "selectRandn("},
-	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = bubbleTimerRand()"},
 	{"runtime/proc.go", "if !haveSysmon && next {", "if next && (!haveSysmon || !mayRunNext(gp)) {"},
 
-	// Its choices by the wall clock, or by what ran outside the bubble.
+	// The order of timers that are due together. A timer draws its rank when it is created, because
+	// select starts its timers in the order of their addresses.
+	{"runtime/time.go", "t.rand = cheaprand()", "if !seeding.on { t.rand = cheaprand() }"},
+	{"runtime/time.go", "lockInit(&t.mu, lockRankTimer)", "lockInit(&t.mu, lockRankTimer)\nt.rand = timerRank()"},
+
+	// The scheduler's choices by the wall clock, or by what ran outside the bubble.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", "func retake(now int64) uint32 {\nif seeding.on { return 0 }"},
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&", "if !seeding.on && pp.schedtick%61 == 0 &&"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n\treturn nanotime()", "func internal_sync_nanotime() int64 {\n\treturn mutexNanotime()"},
