@@ -154,7 +154,7 @@ night-limits: ## Check the time and memory limits of real boxes; needs a quiet m
 ##@ Other measurements
 
 mutants: ## Try all mutants, or one with MUTANT='its name', and print what catches each
-	$(SIMULATE) $(NIGHT) -v -parallel 2 -run '^TestMutants$$' ./raftnode -mutant '$(MUTANT)' | grep -v '^ *\(===\|--- PASS\)'
+	$(SIMULATE) $(NIGHT) -v -parallel 2 -run '^TestMutants$$' ./raftnode -mutant '$(MUTANT)' | grep -av '^ *\(===\|--- PASS\)'
 
 # Real boxes need root. Without root, or with PKGS=./x/..., this runs the Go benchmarks of packages.
 # ONLY=Large measures one row. BEFORE=COMMIT compares the Go benchmarks, and fails if one is slower.
