@@ -77,7 +77,7 @@ func wholeAt(answers []Status, s placement.Space) (whole []ident.BoxID) {
 		lead := st.shard(s.ID)
 		for _, m := range lead.Members {
 			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-				// With fewer than three voters, an old voter stands in for good for a new one that
+				// With fewer than three voters, an old voter permanently stands in for a new one that
 				// is placed at its box (see makeWay).
 				return r.Box == m.Box && (r.ID == m.Replica || m.Voter && r.Role == placement.Voter)
 			})
