@@ -77,7 +77,15 @@ func (s *system) openDisk(o datadisk.Order) (datadisk.Order, error) {
 	if !o.Moved {
 		return o, nil
 	}
-	return o, bindState(state, layout.StateDir)
+	if err := bindState(state, layout.StateDir); err != nil {
+		return o, err
+	}
+	go func() { // ends when the card is wiped, or with the box
+		if err := datadisk.WipeFreeSpace(layout.DataDir); err != nil {
+			log.Printf("wipe the card: %v", err)
+		}
+	}()
+	return o, nil
 }
 
 // judgeDisk looks at the file system of the disk, as is done with the card's.
@@ -113,7 +121,7 @@ func bindState(onDisk, state string) error {
 	if _, err := os.Stat(onDisk); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(state); err != nil {
+	if err := datadisk.RemoveState(state); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(state, 0o700); err != nil {
