@@ -39,6 +39,9 @@
 // has more than a quarter of live bytes, so the files never number more than 4·(most bytes ever live)/SegmentBytes + 4, and writing
 // costs at most 4/3 of what is asked for.
 //
+// Compacted entries stay readable in the files until their segment is written again. Erase
+// overwrites them at once.
+//
 // # Recovery
 //
 // Open reads the newest checkpoint and what it lists, judges, and goes on in a fresh
@@ -134,15 +137,18 @@ type Log struct {
 	cfg Config
 
 	// Of the goroutine in Run (before that, of Open) alone.
-	cur    *segment
-	begun  int64      // where the newest segment's checkpoint ends
-	old    []*segment // needed by live entries, as the newest checkpoint says
-	spare  []*segment
-	seq    uint64 // highest ever seen
-	names  int    // highest number of a file
-	buf    batch
-	dirty  map[ident.ShardID]bool // hard states that wait for the next batch
-	stated bool                   // everything written is stated synced
+	cur      *segment
+	begun    int64      // where the newest segment's checkpoint ends
+	old      []*segment // needed by live entries, as the newest checkpoint says
+	spare    []*segment
+	seq      uint64 // highest ever seen
+	names    int    // highest number of a file
+	buf      batch
+	dirty    map[ident.ShardID]bool // hard states that wait for the next batch
+	stated   bool                   // everything written is stated synced
+	evicting *segment               // the next checkpoint must not list it
+
+	erasures chan chan<- error // requests of Erase
 
 	mu     sync.RWMutex // guards shards and all in them, and is held while an entry is read from a file
 	shards map[ident.ShardID]*Storage
@@ -171,6 +177,8 @@ func (l *Log) Run(ctx context.Context) error {
 			return err
 		case <-l.wake:
 			err = l.drain(ctx)
+		case done := <-l.erasures:
+			err = l.erase(ctx, done)
 		}
 		if err != nil {
 			l.stop(err)

@@ -43,7 +43,7 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l := &Log{
 		cfg: cfg, dirty: map[ident.ShardID]bool{}, stated: true,
-		shards: map[ident.ShardID]*Storage{}, wake: make(chan struct{}, 1),
+		shards: map[ident.ShardID]*Storage{}, wake: make(chan struct{}, 1), erasures: make(chan chan<- error),
 	}
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft log %s: %w", cfg.Dir, err), l.closeFiles())

@@ -377,7 +377,7 @@ func (l *Log) choose(proven int64) map[*segment]bool {
 	})
 	room := l.cfg.SegmentBytes / 4
 	for _, s := range candidates {
-		if room -= s.live; room < 0 && (s != l.cur || proven > 0) {
+		if room -= s.live; room < 0 && s != l.evicting && (s != l.cur || proven > 0) {
 			listed[s] = true
 		}
 	}
