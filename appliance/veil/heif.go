@@ -30,11 +30,45 @@ func (s *survey) items(all, meta span) bool {
 	shown := f.number(2 + 2*int(min(f.number(4)>>24, 1)))
 	kinds, shows := s.kinds(meta), false
 	places, ok := s.places(all, meta)
+	previews := s.dropPreviews(meta)
 	for id, parts := range places {
+		if previews[id] {
+			continue
+		}
 		understood := s.try(func() bool { return s.item(kinds[id], parts) })
 		shows = shows || understood && id == shown
 	}
 	return whole && ok && shows
+}
+
+// dropPreviews returns the items that are thumbnails, or tiles of one. It renames their type and
+// their references, so that viewers pass over them.
+func (s *survey) dropPreviews(meta span) map[int64]bool {
+	const unknown = "skip"
+	refs, _ := s.find(meta, "iref")
+	width := 2 + 2*int(min((&fields{b: s.head(refs, 1)}).number(1), 1))
+	list, _ := s.boxes(refs.from(4))
+	previews := map[int64]bool{}
+	for _, name := range []string{"thmb", "dimg"} {
+		for _, b := range list {
+			f := fields{b: s.all(b.body)}
+			switch from := f.number(width); {
+			case b.name == name && name == "thmb":
+				previews[from] = true
+				s.write(b.whole.at+4, []byte(unknown))
+			case b.name == name && previews[from]:
+				for n := f.number(2); n > 0 && !f.short; n-- {
+					previews[f.number(width)] = true
+				}
+			}
+		}
+	}
+	s.eachItem(meta, func(id, typeAt int64, _ string) {
+		if previews[id] {
+			s.write(typeAt, []byte(unknown))
+		}
+	})
+	return previews
 }
 
 func (s *survey) item(kind string, parts []span) bool {
@@ -62,10 +96,16 @@ func (s *survey) item(kind string, parts []span) bool {
 
 // kinds returns those of the items, by their numbers.
 func (s *survey) kinds(meta span) map[int64]string {
+	kinds := map[int64]string{}
+	s.eachItem(meta, func(id, _ int64, kind string) { kinds[id] = kind })
+	return kinds
+}
+
+// eachItem calls fn with the number of each item, where its type stands in the file, and its kind.
+func (s *survey) eachItem(meta span, fn func(id, typeAt int64, kind string)) {
 	info, _ := s.find(meta, "iinf")
 	version := fields{b: s.head(info, 1)}
 	list, _ := s.boxes(info.from(6 + 2*min(version.number(1), 1)))
-	kinds := map[int64]string{}
 	for _, b := range list {
 		f := fields{b: s.head(b.body, 256)}
 		version := f.number(4) >> 24
@@ -74,11 +114,14 @@ func (s *survey) kinds(meta span) map[int64]string {
 		}
 		id := f.number(int(2*version - 2))
 		f.take(2)
-		if kinds[id] = string(f.take(4)); kinds[id] == "mime" && strings.Contains(string(f.b), "application/rdf+xml") {
-			kinds[id] = "xmp"
+		kind := string(f.take(4))
+		if kind == "mime" && strings.Contains(string(f.b), "application/rdf+xml") {
+			kind = "xmp"
+		}
+		if !f.short {
+			fn(id, b.body.at+2*version+4, kind)
 		}
 	}
-	return kinds
 }
 
 // places returns where the bytes of the items are (ISO 14496-12 §8.11.3).

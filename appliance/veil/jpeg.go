@@ -1,6 +1,9 @@
 package veil
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // Markers of ITU T.81, table B.1.
 const (
@@ -19,19 +22,34 @@ const (
 // maxBehind bounds the tries at what follows a JPEG.
 const maxBehind = 64
 
-// photo is a JPEG and what phones put behind it: maps of light and depth, which are JPEGs, and a short film.
+// photo is a JPEG and what phones put behind it: a gain map, which is a JPEG, and a short film. Other
+// pictures there go out as zeros: they are previews or unedited originals.
 func (s *survey) photo(all span) bool {
 	end, ok := s.jpeg(all)
 	for rest, tries := (span{end, all.end}), 0; ok && tries < maxBehind; tries++ {
 		if rest = s.nextFile(rest); rest.size() == 0 || s.try(func() bool { return s.iso(rest) }) {
 			break
 		}
-		if !s.try(func() (is bool) { end, is = s.jpeg(rest); return is }) {
-			end = rest.at + 1
-		}
+		end = rest.at + 1
+		s.try(func() bool {
+			after, is := s.jpeg(rest)
+			if is {
+				end = after
+			}
+			return is && s.isGainMap(span{rest.at, after})
+		})
 		rest.at = end
 	}
 	return ok
+}
+
+// isGainMap reports whether a JPEG says that it is the gain map of an HDR photo, in the way of
+// Adobe and Google, of Apple, or of ISO 21496-1.
+func (s *survey) isGainMap(p span) bool {
+	head := s.head(p, 8<<10)
+	return slices.ContainsFunc([]string{"hdr-gain-map", "HDRGainMap", "urn:iso:std:iso:ts:21496:-1"}, func(mark string) bool {
+		return bytes.Contains(head, []byte(mark))
+	})
 }
 
 // nextFile returns what is left of a part from where a JPEG or a film may begin.

@@ -7,21 +7,21 @@ import (
 
 // Tags of TIFF 6.0, Exif 2.32 and DNG 1.7 that lead to other parts of the file.
 const (
+	tagSubfileType = 254 // bit 0: a reduced copy of another picture
 	tagCompression = 259
 	tagStrips      = 273
 	tagStripSizes  = 279
 	tagTiles       = 324
 	tagTileSizes   = 325
 	tagBelow       = 330 // SubIFDs
-	tagSmall       = 513 // a JPEG
-	tagSmallSize   = 514
 	tagExif        = 34665
 	tagInterop     = 40965
 	tagDNG         = 50706
 )
 
 // harmless reports whether a tag goes out: how the pixels are to be read, when the picture was
-// taken, with which model, and how that was set.
+// taken, with which model, and how that was set. The preview (513, 514) does not: it may show what
+// was cropped or painted over.
 func harmless(tag uint16) bool {
 	in := func(first, last uint16) bool { return tag >= first && tag <= last }
 	switch tag {
@@ -32,7 +32,7 @@ func harmless(tag uint16) bool {
 	case 347, 33421, 33422, 33434, 33437, 34675, 34850, 34855, 34864, 36864, 36867, 36868, 37121, 37122, 42034, 42035, 42036, 42080, tagExif, tagInterop:
 		return true
 	}
-	return in(254, 341) || in(tagSmall, tagSmallSize) || in(529, 532) || in(36880, 36882) || in(37377, 37386) || in(37520, 37522) ||
+	return in(254, 341) || in(529, 532) || in(36880, 36882) || in(37377, 37386) || in(37520, 37522) ||
 		in(40960, 40963) || in(41486, 41488) || in(41495, 41495) || in(41728, 41730) || in(41985, 41994) || in(tagDNG, 52544)
 }
 
@@ -74,11 +74,11 @@ func (s *survey) tree(p span, own bool) bool {
 	return t.directories(int64(t.order.Uint32(head[4:])))
 }
 
-// directories takes one and those that follow it. Where a later one is not understood, Exif goes on without.
+// directories takes one and those that follow it.
 func (t *tree) directories(offset int64) bool {
-	for first := true; offset != 0; first = false {
+	for offset != 0 {
 		if !t.try(func() (ok bool) { offset, ok = t.directory(offset); return ok }) {
-			return !first && !t.own
+			return false
 		}
 	}
 	return true
@@ -116,6 +116,10 @@ func (t *tree) directory(offset int64) (next int64, ok bool) {
 		}
 	}
 	t.order.PutUint16(out, uint16(len(out)/12))
+	if !t.own { // in an Exif, only the preview follows
+		t.write(count.at, append(out, 0, 0, 0, 0))
+		return 0, true
+	}
 	t.write(count.at, append(out, raw[len(raw)-4:]...))
 	return int64(t.order.Uint32(raw[len(raw)-4:])), true
 }
@@ -169,13 +173,14 @@ func (t *tree) pictures(entries map[uint16]entry) (whole bool) {
 			whole = whole && tag != tagBelow
 		}
 	}
+	// A preview goes out as zeros. In a DNG it stays: the raw pixels beside it are never edited.
+	if reduced := append(t.numbers(entries[tagSubfileType]), 0)[0]&1 != 0; !t.own || reduced && !t.dng {
+		return whole
+	}
 	coding := append(t.numbers(entries[tagCompression]), 1)[0]
-	for _, p := range [][3]int64{{tagStrips, tagStripSizes, coding}, {tagTiles, tagTileSizes, coding}, {tagSmall, tagSmallSize, 6}} {
-		where, sizes := uint16(p[0]), uint16(p[1])
-		if e, has := entries[where]; has && !t.try(func() bool { return t.pieces(t.numbers(e), t.numbers(entries[sizes]), p[2]) }) {
-			delete(entries, where)
-			delete(entries, sizes)
-			whole = whole && where == tagSmall
+	for where, sizes := range map[uint16]uint16{tagStrips: tagStripSizes, tagTiles: tagTileSizes} {
+		if e, has := entries[where]; has && !t.try(func() bool { return t.pieces(t.numbers(e), t.numbers(entries[sizes]), coding) }) {
+			whole = false
 		}
 	}
 	return whole

@@ -1,12 +1,12 @@
 // Package veil lets a photo or a film go out without the place where it was taken, the name of
-// its owner or the number of its camera.
+// its owner, the number of its camera, or a preview that may show more than the picture does.
 //
 // It does not look for what tells: it finds what is needed to show the picture, and a few
 // facts such as the date, and sends zeros for all else. So what a camera of tomorrow adds, and
 // what an editor left between the parts of a file, stays at home too. Pixels are not touched
 // and every byte keeps its place: lengths and ranges hold.
 //
-// It knows JPEG (with the pictures and the film behind it), HEIC, AVIF, PNG, WebP, GIF, BMP,
+// It knows JPEG (with the gain map and the film behind it), HEIC, AVIF, PNG, WebP, GIF, BMP,
 // TIFF, DNG, MP4, QuickTime and XMP files. It does not look into the coded frames of a film.
 package veil
 

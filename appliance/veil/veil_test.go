@@ -91,7 +91,8 @@ func TestNoPlaceGoesOutAndThePictureStays(t *testing.T) {
 		if trace := tells(out); trace != "" {
 			t.Errorf("%s still has %q", name, trace)
 		}
-		if got, want := taken.Of("", bytes.NewReader(out), int64(len(out))), taken.Of("", bytes.NewReader(file), int64(len(file))); got != want {
+		got, want := taken.Of("", bytes.NewReader(out), int64(len(out))), taken.Of("", bytes.NewReader(file), int64(len(file)))
+		if want.Small = got.Small; got != want || got.Small.Size > 0 {
 			t.Errorf("%s: facts %+v, want %+v", name, got, want)
 		}
 		if want, _, err := image.Decode(bytes.NewReader(file)); err == nil {
@@ -113,11 +114,32 @@ func TestWhatMakesAPhotoMoveOrShineStays(t *testing.T) {
 			t.Errorf("%s has lost it", name)
 		}
 	}
-	if out, _ := Bytes(all["motion.jpg"]); bytes.Count(out, still) != 2 {
-		t.Error("the picture behind the first is lost")
-	}
 	if out, err := Bytes(read(t, "still.bmp")); err != nil || !bytes.Equal(out, read(t, "still.bmp")) {
 		t.Errorf("a BMP is changed: %v", err)
+	}
+}
+
+// An editor may leave the camera's previews in a file, where they show what was cropped or painted over.
+func TestPreviews_AreNotSent(t *testing.T) {
+	still := read(t, "still.jpg")
+	scan := still[bytes.LastIndex(still, []byte{0xff, 0xda}):] // the sample has it twice: the picture is its own preview
+	gainMap := slices.Concat(still[:2], []byte("\xff\xe2\x00\x1eurn:iso:std:iso:ts:21496:-1\x00"), still[2:])
+	for name, tc := range map[string]struct {
+		file     []byte
+		pictures int
+	}{
+		"in Exif":                     {still, 1},
+		"behind the picture":          {slices.Concat(still, still), 1},
+		"a gain map stays":            {slices.Concat(still, gainMap), 2},
+		"before and after a gain map": {slices.Concat(still, still, gainMap, still), 2},
+	} {
+		out, err := Bytes(tc.file)
+		if pictures := bytes.Count(out, scan); err != nil || pictures != tc.pictures {
+			t.Errorf("%s: %d pictures are sent, want %d: %v", name, pictures, tc.pictures, err)
+		}
+	}
+	if bytes.Count(still, scan) != 2 {
+		t.Error("the sample has no preview")
 	}
 }
 

@@ -7,36 +7,28 @@ import (
 
 // Tags of Exif 2.32, in TIFF 6.0.
 const (
-	tagTurn   = 0x0112 // orientation
-	tagAt     = 0x0201 // where the small picture begins
-	tagLength = 0x0202 // and how long it is
+	tagTurn = 0x0112 // orientation
 
 	maxTags = 512
 )
 
-// exif finds how a photo is turned, 1 for upright, and the small picture that it brings
-// along, nil for none.
-func exif(tiff []byte) (turn int, within []byte) {
+// orientationOf finds how a photo is turned, 1 for upright.
+func orientationOf(tiff []byte) (turn int) {
 	if len(tiff) < 8 {
-		return 1, nil
+		return 1
 	}
 	var order binary.ByteOrder = binary.BigEndian
 	if bytes.HasPrefix(tiff, []byte("II")) {
 		order = binary.LittleEndian
 	}
-	main, next := tags(tiff, order, order.Uint32(tiff[4:]))
-	small, _ := tags(tiff, order, next)
+	main, _ := tags(tiff, order, order.Uint32(tiff[4:]))
 	if turn = int(main[tagTurn] >> 16); order == binary.LittleEndian {
 		turn = int(main[tagTurn] & 0xffff)
 	}
 	if turn < 1 || turn > 8 {
-		turn = 1
+		return 1
 	}
-	at, n := uint64(small[tagAt]), uint64(small[tagLength])
-	if n == 0 || at+n > uint64(len(tiff)) {
-		return turn, nil
-	}
-	return turn, tiff[at : at+n]
+	return turn
 }
 
 // exifOf is the Exif part of a JPEG, nil when it has none before its picture begins.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"image"
 	"io"
+	"math"
 	"runtime"
 	"slices"
 
@@ -137,4 +138,11 @@ func narrow(to []byte, from []uint16, by uint) {
 	for x, v := range from {
 		to[x] = byte(min((v+half)>>by, 255))
 	}
+}
+
+// serves reports whether a small copy of a picture is large enough for a frame, and has
+// the shape of the whole: many cameras fill theirs up with black bars.
+func serves(small, whole image.Point, f *frame.Frame) bool {
+	x, y := float64(small.X)/float64(whole.X), float64(small.Y)/float64(whole.Y)
+	return x >= enough*f.Scale() && math.Abs(x/y-1) < 0.02
 }

@@ -5,9 +5,7 @@ package shrink
 import (
 	"bytes"
 	"errors"
-	"image"
 	"io"
-	"math"
 
 	"redhen/appliance/preview/colour"
 	"redhen/appliance/preview/frame"
@@ -45,32 +43,14 @@ func ofJPEG(file *io.SectionReader, size frame.Size) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	orientation, within := exif(p.Exif)
-	whole := image.Pt(p.Width, p.Height)
-	f := frame.New(p.Width, p.Height, frame.Exif(orientation), size)
-	small, err := jfif.Open(bytes.NewReader(within))
-	if err != nil || !serves(image.Pt(small.Width, small.Height), whole, f) || drawJPEG(f, small, whole) != nil {
-		f = frame.New(p.Width, p.Height, frame.Exif(orientation), size)
-		if err := drawJPEG(f, p, whole); err != nil {
-			return nil, err
-		}
+	// The preview in its Exif is never used: editors often leave that of the unedited picture.
+	f := frame.New(p.Width, p.Height, frame.Exif(orientationOf(p.Exif)), size)
+	if err := p.Decode(enough*f.Scale(), memory, func(plane int, stepX, stepY float64) func([]byte) {
+		return f.Plane(plane, stepX, stepY).Row
+	}); err != nil {
+		return nil, err
 	}
 	return f.JPEG(colour.Space{Profile: p.Profile}), nil
-}
-
-// serves reports whether a small copy of a picture is large enough for a frame, and has
-// the shape of the whole: many cameras fill theirs up with black bars.
-func serves(small, whole image.Point, f *frame.Frame) bool {
-	x, y := float64(small.X)/float64(whole.X), float64(small.Y)/float64(whole.Y)
-	return x >= enough*f.Scale() && math.Abs(x/y-1) < 0.02
-}
-
-// drawJPEG draws a picture, or a copy of it, into the frame that was made for the whole.
-func drawJPEG(f *frame.Frame, p *jfif.Picture, whole image.Point) error {
-	x, y := float64(whole.X)/float64(p.Width), float64(whole.Y)/float64(p.Height)
-	return p.Decode(enough*f.Scale()*x, memory, func(plane int, stepX, stepY float64) func([]byte) {
-		return f.Plane(plane, stepX*x, stepY*y).Row
-	})
 }
 
 // ofOthers is for formats that are decoded whole.
@@ -91,8 +71,7 @@ func ofOthers(file *io.SectionReader, size frame.Size) ([]byte, error) {
 		tiff, colours.Profile = chunk(b, "EXIF"), chunk(b, "ICCP")
 		stretch(img)
 	}
-	orientation, _ := exif(tiff)
-	f := frame.New(img.Bounds().Dx(), img.Bounds().Dy(), frame.Exif(orientation), size)
+	f := frame.New(img.Bounds().Dx(), img.Bounds().Dy(), frame.Exif(orientationOf(tiff)), size)
 	f.Draw(img)
 	return f.JPEG(colours), nil
 }

@@ -109,6 +109,9 @@ func photo(t testing.TB, img image.Image) []byte {
 	return b.Bytes()
 }
 
+// The tags that say where the preview in an Exif is.
+const tagAt, tagLength = 0x0201, 0x0202
+
 // withExif puts an Exif part into a photo: how it is turned, and a small picture.
 func withExif(photo []byte, order binary.ByteOrder, turn uint16, small []byte) []byte {
 	tiff := []byte("MM\x00*\x00\x00\x00\x08")
@@ -172,7 +175,7 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// TestExif: a photo is shown upright, and by the small picture that it brings along.
+// TestExif: a photo is shown upright, and never by the preview inside it, which may be of the unedited picture.
 func TestExif(t *testing.T) {
 	tall := photo(t, halves(300, 300))
 	for turn, want := range map[uint16]string{1: "rb", 2: "br", 3: "br", 4: "rb"} {
@@ -197,7 +200,7 @@ func TestExif(t *testing.T) {
 		small []byte
 		want  string
 	}{
-		"a small picture": {photo(t, blue), "bb"},
+		"a small picture": {photo(t, blue), "rb"},
 		"another shape":   {photo(t, blue.SubImage(image.Rect(0, 0, 120, 90))), "rb"},
 		"a tiny one":      {photo(t, blue.SubImage(image.Rect(0, 0, 20, 20))), "rb"},
 		"a broken one":    {photo(t, blue)[:50], "rb"},
@@ -215,8 +218,8 @@ func FuzzOf(f *testing.F) {
 	f.Add(withExif(img, binary.LittleEndian, 3, nil))
 	f.Add([]byte("RIFF\x00\x00\x00\x00WEBPEXIF\x01\x00\x00\x00M"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if turn, within := exif(exifOf(b)); turn < 1 || turn > 8 || len(within) > len(b) {
-			t.Errorf("turn %d, %d bytes within", turn, len(within))
+		if turn := orientationOf(exifOf(b)); turn < 1 || turn > 8 {
+			t.Errorf("turn %d", turn)
 		}
 		chunk(b, "ICCP") // must return
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
