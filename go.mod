@@ -19,6 +19,7 @@ require (
 	github.com/gokrazy/kernel.rpi v0.0.0-20261122104422-a4a58496f7f6 // the kernel of the image for Raspberry Pis
 	github.com/gokrazy/tools v0.0.0-20260109180632-8ed49b4fafc7 // gok, which builds the root of an image; systemd-boot
 	github.com/google/go-cmp v0.7.0 // differences in tests, readable
+	github.com/huin/goupnp v1.3.0 // lists the port mappings of a router, which go-libp2p cannot; it uses the same library
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae // gives out addresses on the network that a box opens itself
 	github.com/letsencrypt/pebble/v2 v2.10.1 // a real authority for certificates, in tests
 	github.com/libdns/desec v1.0.1 // proofs to an authority that a name kept at desec.io is ours
@@ -107,7 +108,6 @@ require (
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/gorilla/websocket v1.5.3 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
-	github.com/huin/goupnp v1.3.0 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/ipfs/boxo v0.41.0 // indirect
 	github.com/ipfs/go-datastore v0.9.2 // indirect

@@ -44,16 +44,17 @@ var (
 
 // Config says how a box meets others. Zero values mean the default.
 type Config struct {
-	Key      ident.Key     // the box's key; needed
-	Port     int           // TCP and UDP port; 0 = any free one (the same for both)
-	ListenIP netip.Addr    // the one address to listen on; zero = all of the machine
-	Loopback bool          // tell others the loopback address: circles on one machine (implied by a loopback ListenIP)
-	Dir      string        // where the address book is kept; "" = in memory only
-	MDNS     bool          // find members on the local network
-	PortMap  bool          // ask the router for a port
-	MapTCP   []int         // more ports to ask the router for, of other doors on this machine
-	Beat     time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
-	Logger   *slog.Logger  // nil = none
+	Key       ident.Key     // the box's key; needed
+	Port      int           // TCP and UDP port; 0 = any free one (the same for both)
+	ListenIP  netip.Addr    // the one address to listen on; zero = all of the machine
+	Loopback  bool          // tell others the loopback address: circles on one machine (implied by a loopback ListenIP)
+	Dir       string        // where the address book is kept; "" = in memory only
+	MDNS      bool          // find members on the local network
+	PortMap   bool          // ask the router for a port
+	MapTCP    []int         // more ports to ask the router for, of other doors on this machine
+	MapTCPNow func() bool   // whether MapTCP is wanted at this moment; nil: never
+	Beat      time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
+	Logger    *slog.Logger  // nil = none
 
 	// FindRouter finds the router to ask; nil = by UPnP and NAT-PMP on the local network.
 	FindRouter func(context.Context) (portmap.Mapper, error)

@@ -1,10 +1,12 @@
 package p2p
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"redhen/provision/ident"
@@ -47,4 +49,11 @@ func (h *Host) Protocols() []string {
 	list := protocol.ConvertToStrings(h.h.Mux().Protocols())
 	slices.Sort(list)
 	return list
+}
+
+// WasReset reports whether the other box reset a stream, as it does when it turns a stranger away.
+// A connection that broke is not a reset.
+func WasReset(err error) bool {
+	reset, ok := errors.AsType[*network.StreamError](err)
+	return ok && reset.Remote
 }

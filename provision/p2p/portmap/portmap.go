@@ -52,11 +52,12 @@ const (
 
 // Keeper keeps a port passed through.
 type Keeper struct {
-	Find func(context.Context) (Mapper, error) // nil = Find
-	Port int
-	More []int                        // ports of other doors, TCP alone; what becomes of them is not told
-	Said func(Says, []netip.AddrPort) // hears what the router says, again and again
-	Log  *slog.Logger
+	Find      func(context.Context) (Mapper, error) // nil = Find
+	Port      int
+	More      []int                        // ports of other doors, TCP alone; what becomes of them is not told
+	WantsMore func() bool                  // whether More are to be mapped at this moment; nil: never
+	Said      func(Says, []netip.AddrPort) // hears what the router says, again and again
+	Log       *slog.Logger
 }
 
 // Run asks until ctx ends. Routers come, go, and change their mind.
@@ -75,7 +76,14 @@ func (k Keeper) Run(ctx context.Context) {
 	}
 }
 
-// keep returns when ctx ends, the box has moved, or the router has refused for a while: there
+// sweeper is a Mapper that can remove mappings which an earlier run has left behind.
+type sweeper interface {
+	sweep(ctx context.Context, ports []int) error
+}
+
+func (k Keeper) wantsMore() bool { return k.WantsMore != nil && k.WantsMore() }
+
+// keep returns when ctx ends, the box has moved, WantsMore has changed, or the router has refused for a while: there
 // may be another one by then.
 func (k Keeper) keep(ctx context.Context, r Mapper) {
 	for _, protocol := range []string{"udp", "tcp"} {
@@ -83,9 +91,15 @@ func (k Keeper) keep(ctx context.Context, r Mapper) {
 			k.Log.Debug("port not mapped", "protocol", protocol, "err", err)
 		}
 	}
-	for _, port := range k.More {
-		if err := r.AddMapping(ctx, "tcp", port); err != nil {
-			k.Log.Debug("port not mapped", "port", port, "err", err)
+	if s, ok := r.(sweeper); ok && len(k.More) > 0 {
+		if err := s.sweep(ctx, k.More); err != nil {
+			k.Log.Debug("old mappings not removed", "err", err)
+		}
+	}
+	more := k.wantsMore()
+	for i := 0; more && i < len(k.More); i++ {
+		if err := r.AddMapping(ctx, "tcp", k.More[i]); err != nil {
+			k.Log.Debug("port not mapped", "port", k.More[i], "err", err)
 		}
 	}
 	for refused := time.Duration(0); refused < again; refused += look {
@@ -97,8 +111,8 @@ func (k Keeper) keep(ctx context.Context, r Mapper) {
 		if !pause(ctx, look) {
 			return
 		}
-		if p, ok := r.(placed); ok && p.moved() {
-			return
+		if p, ok := r.(placed); ok && p.moved() || k.wantsMore() != more {
+			return // closing r gives all ports back
 		}
 	}
 }
