@@ -1,0 +1,60 @@
+package budget
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+)
+
+// serve runs fn as a request under the budget.
+func serve(b *Budget, fn func(ctx context.Context)) {
+	b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { fn(r.Context()) })).
+		ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", "/", nil))
+}
+
+func TestReserve_WaitsAndThenRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, began := New(), time.Now()
+		reserve := func(size int64, want error, at time.Duration) {
+			t.Helper()
+			serve(b, func(ctx context.Context) {
+				if err := Reserve(ctx, size); !errors.Is(err, want) || time.Since(began) != at {
+					t.Errorf("%d bytes: %v after %v, want %v after %v", size, err, time.Since(began), want, at)
+				}
+			})
+		}
+		go serve(b, func(ctx context.Context) {
+			if err := errors.Join(Reserve(ctx, large/2), Reserve(ctx, large-1), Reserve(ctx, 1)); err != nil {
+				t.Errorf("the reservations of one request add up: %v", err)
+			}
+			time.Sleep(maxWait + time.Second)
+		})
+		synctest.Wait()
+		reserve(smallRequest, nil, 0)
+		reserve(smallRequest+1, ErrSpent, maxWait)
+		reserve(10*Total, nil, maxWait+time.Second) // it gets all that there is
+		reserve(large, nil, maxWait+time.Second)
+	})
+}
+
+func TestReadText(t *testing.T) {
+	const limit = 100_000
+	for _, size := range []int{0, 1, 16 << 10, 16<<10 + 1, limit, limit + 1, 2 * limit} {
+		text := strings.Repeat("x", size)
+		for _, announced := range []int64{-1, int64(size), 1} {
+			for _, body := range []io.Reader{strings.NewReader(text), iotest.DataErrReader(strings.NewReader(text))} {
+				got, err := ReadText(t.Context(), body, announced, limit)
+				if size > limit && !errors.Is(err, ErrTooLarge) || size <= limit && (err != nil || string(got) != text) {
+					t.Errorf("%d bytes, announced as %d: got %d, %v", size, announced, len(got), err)
+				}
+			}
+		}
+	}
+}
