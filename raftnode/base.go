@@ -25,6 +25,8 @@ import (
 
 // base is what every part of a Node stands on.
 type base struct {
+	interruptions interruptions
+
 	cfg      Config
 	log      *slog.Logger
 	boot     uint64 // drawn at every start

@@ -136,6 +136,10 @@ func (l *loop) receive(from ident.BoxID, b []byte) {
 }
 
 func (l *loop) hear(from ident.BoxID, f frame) {
+	// mutant: listen to a stolen box
+	if l.outside[from].stolen {
+		return
+	}
 	l.beats.hearSign(from)
 	if f.empty() {
 		l.beats.peer(from).reads = true

@@ -132,6 +132,7 @@ func (b *beats) hear(from ident.BoxID, beat beat) {
 	fresh := p.last.IsZero() || p.boot != beat.Boot
 	if fresh {
 		p.since = now
+		b.interruptions.count.Add(1)
 		b.log.Info("box is there", "box", from.Short())
 	}
 	p.briefing.hear(beat, fresh)

@@ -31,17 +31,20 @@ func (b *beats) hearSign(from ident.BoxID) {
 	}
 	if p.unheard = 0; p.overdue {
 		p.overdue = false
+		b.interruptions.count.Add(1)
 		b.peers.SetOverdue(from, false)
 	}
 }
 
 // tick finds who is overdue.
 func (b *beats) tick() {
+	b.interruptions.tick()
 	for box, p := range b.pulses {
 		p.unheard += b.cfg.Tick
 		p.late -= p.late / lateFades
 		if !p.overdue && p.unheard > beatEvery+p.slack() {
 			p.overdue = true
+			b.interruptions.count.Add(1)
 			b.log.Debug("box is overdue", "box", box.Short(), "for", p.unheard)
 			b.peers.SetOverdue(box, true)
 		}

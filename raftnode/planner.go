@@ -17,6 +17,7 @@ type planner struct {
 	*base
 	settler *settler
 	notices *notices // above it: it asks all boxes
+	balance balancing
 }
 
 // run plans while this box leads the circle shard: at the circle's news, but not at the news that its own plan was
@@ -69,6 +70,9 @@ func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 		changes = withoutVotes(v, boxes, spaces, changes)
 		return nil
 	})
+	if len(changes) == 0 && !open && refused == nil {
+		changes = pl.rebalance(ctx, boxes, spaces)
+	}
 	for _, c := range changes {
 		if len(c.Replicas) == 0 {
 			pl.notices.end(ctx, boxes, spaces, c.Shard, versions[c.Shard])
@@ -115,12 +119,10 @@ func (pl *planner) renumber(shard ident.ShardID, p directory.Placement, m member
 func (pl *planner) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
 	var first []placement.Replica
 	err := pl.circle.Directory(func(v directory.View) error {
-		boxes, _ := planInput(v, map[ident.ShardID]uint64{})
+		boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
+		pl.addSizes(spaces)
 		pl.leaveOutSilent(boxes)
-		fresh := placement.Space{ID: space, Owner: owner, Copies: copies, Next: 1}
-		for _, c := range placement.Plan(boxes, []placement.Space{fresh}) {
-			first = c.Replicas
-		}
+		first = placement.First(boxes, spaces, placement.Space{ID: space, Owner: owner, Copies: copies, Next: 1})
 		return nil
 	})
 	if err == nil && len(first) == 0 {

@@ -9,7 +9,7 @@ import (
 // addRoom gives a plan the sizes of spaces and the room of boxes, as far as they were told. Below level 2 none is,
 // and nothing moves for room.
 func (pl *planner) addRoom(v directory.View, boxes []placement.Box, spaces []placement.Space) {
-	rooms, sizes := pl.tallies.Rooms(pl.cfg.Box), pl.tallies.Sizes(pl.peers.Others())
+	rooms := pl.tallies.Rooms(pl.cfg.Box)
 	for i := range boxes {
 		b, set, told := &boxes[i], v.BoxSettings(boxes[i].ID), rooms[boxes[i].ID]
 		b.Disk, b.Reserved, b.Room, b.Full, b.Given = told.Disk, told.Reserved, set.Room, told.Full, 0
@@ -22,6 +22,11 @@ func (pl *planner) addRoom(v directory.View, boxes []placement.Box, spaces []pla
 		}
 	}
 	// mutant: the plan hears no sizes
+	pl.addSizes(spaces)
+}
+
+func (pl *planner) addSizes(spaces []placement.Space) {
+	sizes := pl.tallies.Sizes(pl.peers.Others())
 	for i, s := range spaces {
 		spaces[i].Bytes, spaces[i].Shared = sizes[s.ID].Bytes, sizes[s.ID].Shared
 	}

@@ -1,10 +1,13 @@
 package raftnode_test
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/directory"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/transport"
 )
@@ -28,6 +31,7 @@ import (
 //	a disk that lies: no sync happens, then a power cut         x            x
 //	a lost disk; the box returns with its old keys              x
 //	a house burns, is declared gone, another replaces it        x
+//	the leader is called stolen, by all keepers at once         x
 //	a house retires, and another comes before or after it       x            x
 //	a drill: a house plays dead, whoever ordered it dies        x            x
 //	a house burns, is given up by takeover, another follows                              x
@@ -47,7 +51,7 @@ var (
 		(*world).cutPower, (*world).cutPowerSoon, (*world).kill, (*world).planned, (*world).pause, (*world).clockJumps, (*world).fillUp,
 	}
 	faultsOfMany = append([]fault{partition, alone, allAlone, heal, heal, heal}, faultsTogether...)
-	faultsOnce   = []fault{(*world).fire, (*world).lieOfDisk, (*world).loseDisk, (*world).loseLog, (*world).retire, (*world).drill} // each ends in peace
+	faultsOnce   = []fault{(*world).fire, (*world).lieOfDisk, (*world).loseDisk, (*world).loseLog, (*world).retire, (*world).drill, (*world).theft} // each ends in peace
 )
 
 // faults has things go wrong for a while.
@@ -234,6 +238,40 @@ func (w *world) fire(old, _ *raftnodetest.Box) {
 		by = ""
 	}
 	w.peace("the fire")
+	w.holds()
+}
+
+// theft has all keepers declare the running leader of the circle state stolen, in the same instant.
+// The others must go on deciding while it runs. Then a fresh box takes its place.
+func (w *world) theft(_, _ *raftnodetest.Box) {
+	w.peace("the healing")
+	var leader *raftnodetest.Box
+	wait(w.T, w.ctx, "a leader", func() (bool, error) {
+		for _, b := range w.standing() {
+			if leads, _ := w.c.Leads(w.ctx, ident.CircleShard, b.Name); leads {
+				leader = b
+			}
+		}
+		return leader != nil, nil
+	})
+	w.mu.Lock()
+	w.burnt[leader.Name] = true // people stop using it
+	w.mu.Unlock()
+	if err := w.c.Stolen(w.ctx, leader.Name); err != nil {
+		w.Fatalf("declare %s stolen: %v", leader.Name, err)
+	}
+	other := w.standing()[0]
+	if !w.eventually("the theft counts", func() (bool, error) { return other.Standing(leader).Status == roster.StatusStolen, nil }) {
+		w.FailNow()
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
+	defer cancel()
+	if _, err := other.Node.Command(ctx, directory.Command{Diary: &directory.Entry{What: "after-the-theft"}}); err != nil {
+		w.Fatalf("the circle decides nothing after its leader was stolen: %v", err)
+	}
+	w.burn(leader)
+	w.addAfter(leader)
+	w.peace("the theft")
 	w.holds()
 }
 

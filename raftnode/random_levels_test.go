@@ -118,7 +118,7 @@ func (w *world) putIf(ctx context.Context, b *raftnodetest.Box, name string, n i
 	if err == nil && !out.Status.Refused() && b.Life() == life && life%2 == 1 {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, true})
+		w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, true, time.Now()})
 	}
 }
 

@@ -166,6 +166,8 @@ func (r *refusals) allRefuse() {
 		}
 		return r.aWillingHouseHasAll()
 	})
+	// A box that has seen more than the empty space has refuses to answer for half a minute.
+	time.Sleep(time.Minute)
 	mustPut(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
 	mustGet(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
 }

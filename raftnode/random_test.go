@@ -58,11 +58,12 @@ type world struct {
 // keptWrite is a write that somebody was told is kept.
 type keptWrite struct {
 	id    catalog.WriteID
-	box   string // where it was accepted
-	life  uint64 // of the box
-	kept  int    // houses
-	text  string // its content
-	audit bool   // nobody removes it: it must be seen at its box at any time
+	box   string    // where it was accepted
+	life  uint64    // of the box
+	kept  int       // houses
+	text  string    // its content
+	audit bool      // nobody removes it: it must be seen at its box at any time
+	at    time.Time // when it was acknowledged
 }
 
 func runRandom(t *testing.T, seed uint64) *world {
@@ -73,6 +74,7 @@ func runRandom(t *testing.T, seed uint64) *world {
 	w.setUp()
 	w.comeIn(seed, 6, 2, 2*time.Minute)
 	w.people.Go(func() { w.visit(rand.New(rand.NewPCG(seed, 400))) })
+	w.people.Go(func() { w.watchStatus(rand.New(rand.NewPCG(seed, 500))) })
 	w.faults()
 	w.healAll()
 	time.Sleep(5 * time.Second)
@@ -237,7 +239,7 @@ func (w *world) put(ctx context.Context, b *raftnodetest.Box, name string, n int
 		return
 	}
 	w.mu.Lock()
-	w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, audit})
+	w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, audit, time.Now()})
 	w.mu.Unlock()
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -160,7 +161,7 @@ func (w *world) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n int
 	w.hist.add(call, registerCall{name, op.Base, out.Version}, registerReturn{Done: out.Status == catalog.Done, Unknown: !known})
 	if err == nil && b.Life() == life && life%2 == 1 {
 		w.mu.Lock()
-		w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, fmt.Sprintf("<%d>", n), true})
+		w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, fmt.Sprintf("<%d>", n), true, time.Now()})
 		w.mu.Unlock()
 	}
 }

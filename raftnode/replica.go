@@ -51,6 +51,7 @@ type replica struct {
 	}
 
 	trimmed     atomic.Bool // nothing was removed for good since the state gave its room back
+	hasPurged   atomic.Bool // something was deleted permanently since the last round of keepErasing
 	untrimmable atomic.Bool // it could not
 
 	readable bool // the healer's: what can be read of the lost log was used
@@ -110,6 +111,7 @@ func (r *replica) wrote(v catalog.View, index uint64, w *catalog.Write, res entr
 		r.on.switched(r.Shard, v)
 	}
 	if w.Op.Kind == catalog.Purge {
+		r.hasPurged.Store(true)
 		r.purged()
 	}
 }
@@ -282,7 +284,15 @@ func (r *replica) cutLog() {
 	if err != nil || r.in() != running || durable < first+r.cfg.CutEntries+r.cfg.KeepEntries {
 		return
 	}
-	to := durable - r.cfg.KeepEntries
+	r.cutLogTo(durable - r.cfg.KeepEntries)
+}
+
+// cutLogTo cuts the log up to a durable index, as far as the invariant of cutLog allows.
+func (r *replica) cutLogTo(to uint64) {
+	first, err := r.Log.FirstIndex()
+	if err != nil || r.in() != running {
+		return
+	}
 	// mutant: cut the log above the second copy
 	to = min(to, r.secondNeeds())
 	r.mu.Lock()

@@ -105,7 +105,7 @@ func (rp *reporter) addSpaces(shards map[ident.ShardID]ShardStatus) {
 	for id, s := range rp.spaces.all() {
 		out := s.out.Status()
 		if sh, ok := shards[id]; ok || out.Waiting > 0 {
-			sh.Shard, sh.Pending, sh.Journaled, sh.Recopied = id, out.Waiting, out.Journaled, out.Recopied
+			sh.Shard, sh.Pending, sh.Journaled, sh.Recopied, sh.Unsent = id, out.Waiting, out.Journaled, out.Recopied, out.Names
 			shards[id] = sh
 		}
 	}

@@ -35,6 +35,7 @@ type Space struct {
 	overlay overlay
 	sums    sums
 	marks   marks
+	catchUp catchUp
 	rules   atomic.Pointer[catalog.Rules] // once they change no more
 
 	mu     sync.Mutex // guards what follows

@@ -53,7 +53,8 @@ type ShardStatus struct {
 	Damaged  string `cbor:"19,keyasint,omitempty"` // a journal that was damaged, and is kept under this name
 
 	// Known at the box itself alone.
-	Recopied bool `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
+	Recopied bool     `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
+	Unsent   []string `cbor:"-"` // see outbox.Status.Names
 
 	Card  CardStatus   `cbor:"30,keyasint,omitzero"`  // sent from level 2 on
 	Bound ration.Bound `cbor:"31,keyasint,omitempty"` // what leaves no room here for one more chunk of it; from level 2 on

@@ -45,7 +45,7 @@ func (sw *steward) followCircle() {
 	first := map[ident.ShardID][]placement.Replica{}
 	err := sw.circle.Directory(func(v directory.View) error {
 		sw.peers.Follow(v.Roster())
-		sw.loop.outside = outsideOf(v)
+		sw.loop.setOutside(outsideOf(v))
 		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.ShutOut() {
 			return nil // it keeps all that it has, whatever the others plan
 		}

@@ -43,6 +43,7 @@ func (u *upkeep) open() {
 // start starts its tasks; each ends with the Node.
 func (u *upkeep) start() {
 	u.spawn(u.keepSeconds)
+	u.spawn(u.keepErasing)
 	var resumed []*replica
 	for _, rep := range u.replicas.all() {
 		if !rep.State.Checked() {

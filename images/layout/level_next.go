@@ -3,4 +3,4 @@
 package layout
 
 // Level is that of a release to come, for tests of circles with two releases.
-const Level = 3
+const Level = 4

@@ -72,5 +72,8 @@ func (b PartBody) mayName(box Box) error {
 func (b PartBody) apply(s *State, n uint64) {
 	for _, l := range b.Boxes {
 		s.leave(l.Box, StatusParted, s.boxes[l.Box].Replacement, b.Time, n)
+		box := s.boxes[l.Box]
+		box.OwnChoice = b.Own
+		s.boxes[l.Box] = box
 	}
 }

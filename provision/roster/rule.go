@@ -349,5 +349,6 @@ func (s *State) mayReplace(old, replacement ident.BoxID) error {
 func (s *State) leave(id ident.BoxID, status Status, replacement ident.BoxID, time int64, n uint64) {
 	box := s.boxes[id]
 	box.Status, box.Replacement, box.Until, box.Rev = status, replacement, time, n
+	box.OwnChoice = false
 	s.boxes[id] = box
 }

@@ -36,6 +36,7 @@ type Box struct {
 	Inviter     ident.BoxID // empty: the founder
 	Since       int64       // when it was admitted last, Unix milliseconds by the joiner's clock
 	Status      Status
+	OwnChoice   bool        // it has parted by the signature of its own keeper
 	Until       int64       // when it left, 0 while active
 	Replacement ident.BoxID // the box that took its place, empty: none
 	Rev         uint64      // number of the change that gave it this Status; changes count from 1

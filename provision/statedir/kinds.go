@@ -95,6 +95,8 @@ func Kinds() []Kind {
 		{Name: "members", Pattern: Members, What: "who the members were, for when the directory cannot be read", Note: Lasting},
 		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached", Note: Lasting},
 		{Name: "tickets", Pattern: Tickets, What: "the secrets of the invites that this box made", Note: Lasting},
+		{Name: "last run", Pattern: LastRun, What: "when the box last ran, by which it notices a restore", Note: ForAWhile},
+		{Name: "marker", Pattern: Marker, What: "a file whose ctime shows whether the directory was copied", Passing: true},
 		{Name: "copies", Pattern: Copies, What: "when each house had everything last", Note: Lasting},
 		{Name: "logouts", Pattern: Logouts, What: "the sessions that were ended at this box; the directory has them, too", Note: Lasting},
 		{Name: "logins", Pattern: Logins, What: "hashes of the addresses at which people logged in", Note: Lasting},

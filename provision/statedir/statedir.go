@@ -13,6 +13,8 @@ const (
 	Addresses  = "addresses"
 	Tickets    = "tickets"
 	Copies     = "copies"
+	LastRun    = "last-run"
+	Marker     = "marker"
 	Logouts    = "logouts"
 	EndedLinks = "ended-links"
 	Logins     = "logins"

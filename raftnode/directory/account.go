@@ -32,6 +32,7 @@ func (t *txn) newAccount(a Account, space *NewSpace) Code {
 }
 
 func (t *txn) putAccount(a Account) {
+	t.trackOrigins(a)
 	a.Version = t.index
 	t.put(accountKey(a.ID), a)
 }
@@ -178,6 +179,7 @@ func (i *Invite) apply(t *txn) Code {
 			return Full
 		}
 		t.meta.Invites++
+		t.record(CredentialRef{Kind: CredInvite, ID: i.Hash[:]})
 	}
 	made := *i
 	made.Created = t.cmd.Time
@@ -190,6 +192,7 @@ func (t *txn) dropInvite(hash [32]byte, known bool) Code {
 		return Missing
 	}
 	t.delete(inviteKey(hash))
+	t.forget(CredentialRef{Kind: CredInvite, ID: hash[:]})
 	t.meta.Invites--
 	return Done
 }
@@ -219,5 +222,8 @@ func (u *UseInvite) apply(t *txn) Code {
 	t.dropInvite(u.Hash, true)
 	a := u.Account
 	a.InvitedBy = i.By
+	if o, ok := t.Origin(CredentialRef{Kind: CredInvite, ID: u.Hash[:]}); ok && o.Box != t.cmd.By {
+		t.recordAt(CredentialRef{CredAccount, a.ID, []byte("invited")}, o.Box)
+	}
 	return t.newAccount(a, u.Space)
 }

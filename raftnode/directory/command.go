@@ -66,6 +66,9 @@ type Command struct {
 
 	Engage *Engage `cbor:"70,keyasint,omitempty"`
 	Marry  *Marry  `cbor:"71,keyasint,omitempty"`
+
+	// From level 3 on.
+	Review *Review `cbor:"80,keyasint,omitempty"`
 }
 
 // Found begins the circle: its first change, first account and that account's
@@ -261,6 +264,7 @@ func (c *Command) action() (action, error) {
 	set(c.PutLink != nil, c.PutLink)
 	set(c.DropLink != nil, c.DropLink)
 	set(c.ReadRefusal != nil, c.ReadRefusal)
+	set(c.Review != nil, c.Review)
 	if n != 1 {
 		return nil, ErrUnknown
 	}

@@ -36,6 +36,8 @@ func (c *Command) Level() uint64 {
 		return max(a.Change.Kind.Level(), secondIf(a.Waited != 0))
 	case *Takeover:
 		return a.Change.Level()
+	case *Review:
+		return OriginLevel
 	case *ResetKeeper, *DropPetition:
 		return 2
 	case *ChooseSide, *AwaitSide:

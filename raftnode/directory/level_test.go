@@ -64,6 +64,14 @@ func TestWhatIsNewWaitsForItsLevel(t *testing.T) {
 	}
 }
 
+func TestReview_NeedsLevelThree(t *testing.T) {
+	c, m := founded(t, 2)
+	c.reads(2, m...)
+	if out := c.do(m[0], Command{Review: &Review{Ref: CredentialRef{Kind: CredAccount, Account: m[0].account}, By: m[0].account}}); out.Code != TooNew {
+		t.Errorf("got %q, want %q", out.Code, TooNew)
+	}
+}
+
 // Rule: whoever adds a field to a command, however deep, says which level it needs.
 func TestEveryFieldHasItsLevel(t *testing.T) {
 	seen, got := map[reflect.Type]bool{}, 0
@@ -81,7 +89,7 @@ func TestEveryFieldHasItsLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 266; got != want {
+	if want := 273; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }

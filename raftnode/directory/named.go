@@ -26,6 +26,8 @@ const (
 	KeptBeside Fate = "kept-beside" // what a box apart said yes to stands beside a rival, under these names
 	NotDone    Fate = "not-done"    // what a box apart said yes to was refused later
 	NotSent    Fate = "not-sent"    // a disk lost the changes before another house had them
+	// EditConflict: two edits changed the same field of the events or contacts of these titles.
+	EditConflict Fate = "edit-conflict"
 )
 
 const (
@@ -58,7 +60,7 @@ func (r Named) Entry() *Entry {
 
 // Named reads such a row; false for any other.
 func (e Entry) Named() (r Named, ok bool) {
-	if r.Fate = Fate(e.What); !slices.Contains([]Fate{RoomMade, KeptBeside, NotDone, NotSent}, r.Fate) {
+	if r.Fate = Fate(e.What); !slices.Contains([]Fate{RoomMade, KeptBeside, NotDone, NotSent, EditConflict}, r.Fate) {
 		return r, false
 	}
 	r.Whose = ident.AccountID(e.About["account"])

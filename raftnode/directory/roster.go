@@ -254,6 +254,11 @@ func (t *txn) change(c roster.Change) Code {
 		}
 		t.noteParting(before)
 	}
+	if body, err := c.GoneBody(); err == nil && c.Kind == roster.Stolen {
+		stolen, _ := t.roster.Box(body.Box)
+		// mutant: credentials outlive the theft of their box
+		t.revokeAfterTheft(stolen)
+	}
 	t.dropPetitions()
 	return t.followKeeper(c)
 }

@@ -39,6 +39,9 @@ const (
 	tableSides      = 0x61 // account ID → Side
 	tableEngagement = 0x70 // Engagement
 	tableMarriages  = 0x71 // number → Marriage
+
+	// From level 3 on.
+	tableOrigins = 0x72 // kind, account ID, ID → Origin
 )
 
 // meta counts what the tables hold.

@@ -23,6 +23,8 @@ const (
 	// stays full, and a slow one owes little.
 	askAhead  = 500 * time.Millisecond
 	mostAsked = 64
+
+	maxFailures = 4 // in a row, before a holder is left
 )
 
 // Fetch brings chunks here from those that hold them, from several at once, and
@@ -79,8 +81,9 @@ type supplier struct {
 	box     ident.BoxID
 	service string
 
-	asked   []chunk.Hash // claimed, in the order of the requests
-	brought []time.Time  // when, within askAhead
+	asked    []chunk.Hash // claimed, in the order of the requests
+	brought  []time.Time  // when, within askAhead
+	failures int          // sessions that failed since its last answer
 }
 
 // work works on the task, sitting down only while there is something to ask for.
@@ -96,7 +99,7 @@ func (s *supplier) work(ctx context.Context, seats chan struct{}) error {
 				s.service = getService
 				n, err = s.session(ctx)
 			}
-			return n > 0, err
+			return n > 0, s.countFailure(n, err)
 		})
 		<-seats
 		if err != nil {
@@ -104,6 +107,22 @@ func (s *supplier) work(ctx context.Context, seats chan struct{}) error {
 		}
 	}
 	return nil
+}
+
+// countFailure makes an error final when the holder has failed too often without bringing anything.
+// A retry that finds all chunks claimed by other holders ends without an error, so the count of
+// patiently would begin anew, and three stalled holders would take turns for ever.
+func (s *supplier) countFailure(answers int, err error) error {
+	if answers > 0 {
+		s.failures = 0
+	}
+	if _, done := errors.AsType[final](err); err == nil || done {
+		return err
+	}
+	if s.failures++; s.failures >= maxFailures {
+		return final{err}
+	}
+	return err
 }
 
 // await waits until it has claimed a chunk; false when the task or ctx has ended.

@@ -192,6 +192,27 @@ func TestFetchStallsAlone(t *testing.T) {
 	})
 }
 
+func TestFetch_EndsWhenAllHoldersStall(t *testing.T) {
+	stalled := []ident.BoxID{berts, carls, dodos}
+	run(t, append([]ident.BoxID{annas}, stalled...), func(t *testing.T, b *bench) {
+		_, hs := someChunks(1, 1000)
+		for _, box := range stalled {
+			b.x[box].serve(fetchService, func(ctx context.Context, _ ident.BoxID, _ *flow) error {
+				select {
+				case <-ctx.Done():
+				case <-time.After(2 * usualPatience):
+				}
+				return ErrStalled
+			})
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := b.x[annas].Fetch(ctx, stalled, hs, nil); !errors.Is(err, ErrStalled) || ctx.Err() != nil {
+			t.Errorf("got %v, want ErrStalled within the hour", err)
+		}
+	})
+}
+
 func TestFetchFromPartialHolders(t *testing.T) {
 	boxes := []ident.BoxID{annas, "h1", "h2", "h3", "h4", "h5", "h6"}
 	run(t, boxes, func(t *testing.T, b *bench) {

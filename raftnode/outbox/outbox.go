@@ -234,6 +234,8 @@ type Status struct {
 	Waiting   int  // writes
 	Journaled int  // of those
 	Recopied  bool // a copy of the journal was damaged, and was made again from another
+	// Names are the names of the files that the journaled writes store, sorted and each once.
+	Names []string
 }
 
 // Status returns that.
@@ -244,7 +246,12 @@ func (o *Outbox) Status() Status {
 	for _, p := range o.writes {
 		if p.journaled {
 			st.Journaled++
+			if p.Op.Kind == catalog.Put {
+				st.Names = append(st.Names, p.Op.Name)
+			}
 		}
 	}
+	slices.Sort(st.Names)
+	st.Names = slices.Compact(st.Names)
 	return st
 }

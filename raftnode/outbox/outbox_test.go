@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -92,7 +93,7 @@ func TestAWriteThatSettlesOnItsWayToTheJournalDoesNotStay(t *testing.T) {
 		})
 	}
 	check(t, all.Wait())
-	if got := o.Status(); got != (Status{}) || o.journal != nil && o.journal.Len() != 0 {
+	if got := o.Status(); !reflect.DeepEqual(got, Status{}) || o.journal != nil && o.journal.Len() != 0 {
 		t.Errorf("%+v, and the journal is not empty", got)
 	}
 }

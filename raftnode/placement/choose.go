@@ -85,8 +85,8 @@ func (p *planner) sort(s Space) (kept, over, fresh []*load) {
 	slices.SortStableFunc(fresh, func(a, b *load) int {
 		return cmp.Or(
 			cmp.Compare(p.inherits(s, b), p.inherits(s, a)),
-			cmp.Compare(max(a.placed, a.Used), max(b.placed, b.Used)),
-			cmp.Compare(a.replicas, b.replicas))
+			cmp.Compare(p.houseWeight(a.House, (*load).weight), p.houseWeight(b.House, (*load).weight)),
+			cmp.Compare(a.weight(), b.weight()))
 	})
 	return kept, over, fresh
 }

@@ -1,0 +1,44 @@
+package raftnode_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/directory"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/transport"
+)
+
+// The other keepers declare the leader stolen while it runs, all in the same instant. Their boxes
+// elect a new leader, whether the shard was asleep or not.
+func TestStolenLeader_IsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		c := raftnodetest.New(t, raftnodetest.Config{Seed: 1, Logger: logger()})
+		defer c.Close()
+		for _, name := range []string{"a", "b", "c"} {
+			if _, err := c.Add(ctx, name, name+" house"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		waitVoters(t, ctx, c, ident.CircleShard, 3)
+		c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond})
+		wait(t, ctx, "a leads", func() (bool, error) { return c.Leads(ctx, ident.CircleShard, "a") })
+		if err := c.Stolen(ctx, "a"); err != nil {
+			t.Fatal(err)
+		}
+		wait(t, ctx, "the theft counts", func() (bool, error) { return c.Box("b").Standing(c.Box("a")).Status == roster.StatusStolen, nil })
+		began := time.Now()
+		if err := c.Box("b").Decide(ctx, directory.Command{Diary: &directory.Entry{What: "after-the-theft"}}); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("the next decision took %v", took)
+		}
+	})
+}

@@ -1,0 +1,101 @@
+package placement
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"redhen/provision/ident"
+)
+
+// boxesIn returns one box for each letter, in the house of that name.
+func boxesIn(houses string) (boxes []Box) {
+	for i, h := range houses {
+		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), Active: true, Disk: 1 << 40})
+	}
+	return boxes
+}
+
+func (c *circle) addSpaces(n int, bytes int64) {
+	for i := range n {
+		s := Space{ID: ident.ShardID(10 + i), Owner: ident.AccountID(fmt.Sprint("P", i))}
+		s.Replicas = First(c.boxes, c.spaces, s)
+		s.Next, s.Bytes = nextOf(s.Replicas), bytes
+		c.spaces = append(c.spaces, s)
+		c.settle()
+	}
+}
+
+func (c *circle) settle() {
+	for changes := Plan(c.boxes, c.spaces); len(changes) > 0; changes = Plan(c.boxes, c.spaces) {
+		c.carryOut(changes)
+	}
+}
+
+// checkSpread wants each space in three houses, every box in use, and the houses within a factor of 1.5.
+func (c *circle) checkSpread(t *testing.T, even bool) {
+	t.Helper()
+	boxes, perHouse, perBox := c.active(), map[ident.HouseID]int{}, map[ident.BoxID]int{}
+	for _, s := range c.spaces {
+		houses := map[ident.HouseID]bool{}
+		for _, r := range s.Replicas {
+			houses[boxes[r.Box].House] = true
+			perHouse[boxes[r.Box].House]++
+			perBox[r.Box]++
+		}
+		if len(houses) != DefaultCopies || len(s.Replicas) != DefaultCopies {
+			t.Fatalf("space %d is at %s", s.ID, format(s.Replicas))
+		}
+	}
+	counts := slices.Collect(maps.Values(perHouse))
+	if even && (len(perBox) != len(boxes) || 2*slices.Max(counts) > 3*slices.Min(counts)) {
+		t.Errorf("houses hold %v, boxes %v", perHouse, perBox)
+	}
+}
+
+func TestFirst_SpreadsNewSpaces(t *testing.T) {
+	c := &circle{boxes: boxesIn("ABCDEAB")}
+	c.addSpaces(30, 0)
+	c.checkSpread(t, true)
+}
+
+func TestRebalance_FillsAddedBoxes(t *testing.T) {
+	for _, bytes := range []int64{0, 5 << 30} {
+		all := boxesIn("ABCDEAB")
+		c := &circle{boxes: all[:3]}
+		c.addSpaces(30, bytes)
+		c.boxes = all
+		moves := 0
+		for move, ok := Rebalance(c.boxes, c.spaces); ok; move, ok = Rebalance(c.boxes, c.spaces) {
+			if c.carryOut([]Change{move}); len(Plan(c.boxes, c.spaces)) > 0 {
+				t.Fatalf("the plan undoes the move of space %d", move.Shard)
+			}
+			if c.checkSpread(t, false); moves > 90 {
+				t.Fatal("more moves than copies")
+			}
+			moves++
+		}
+		c.checkSpread(t, true)
+	}
+}
+
+func TestRebalance_RespectsKeepers(t *testing.T) {
+	all := boxesIn("ABCD")
+	for name, limit := range map[string]func(*Box){
+		"refusal":    func(b *Box) { b.Refuses = []ident.AccountID{"P0", "P1", "P2", "P3"} },
+		"given room": func(b *Box) { b.Given = 1 << 30 },
+		"small disk": func(b *Box) { b.Disk = 1 << 30 },
+	} {
+		c := &circle{boxes: all[:3]}
+		c.addSpaces(4, 1<<30)
+		c.boxes = slices.Clone(all)
+		if _, ok := Rebalance(c.boxes, c.spaces); !ok {
+			t.Fatal("an empty house gets nothing")
+		}
+		limit(&c.boxes[3])
+		if move, ok := Rebalance(c.boxes, c.spaces); ok {
+			t.Errorf("%s: moves to %s", name, format(move.Replicas))
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package raftnode_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"redhen/appliance/status"
+	"redhen/raftnode/chunk"
+	"redhen/raftnode/manifest"
+	"redhen/raftnode/raftnodetest"
+)
+
+// statusLag is how old the truth may be that the status line tells.
+const statusLag = 30 * time.Second
+
+// watchStatus reads the status line at every box, as often as a box does by itself, and checks it
+// against the disks: it may count only houses that ran lately and have all that was acknowledged.
+func (w *world) watchStatus(rng *rand.Rand) {
+	type life struct {
+		box string
+		n   uint64
+	}
+	watches, ran := map[life]*status.Watch{}, map[string]time.Time{}
+	for {
+		select {
+		case <-w.stop:
+			return
+		case <-time.After(time.Second + time.Duration(rng.Int64N(int64(6*time.Second)))):
+		}
+		for _, b := range w.c.All() {
+			n, err := b.Running()
+			if err != nil || b.Disk.Off() { // a power cut stops the disk first
+				continue
+			}
+			ran[b.Name] = time.Now()
+			key := life{b.Name, b.Life()}
+			if watches[key] == nil {
+				watches[key], _ = status.New(status.Config{Box: b.Key.BoxID(), Node: n}) // the configuration is complete
+			}
+			if r, err := watches[key].Report(w.ctx); err == nil {
+				w.checkLine(b, r.Mine(nil, "files", true), ran)
+			}
+		}
+	}
+}
+
+func (w *world) checkLine(at *raftnodetest.Box, line status.Calm, ran map[string]time.Time) {
+	if line.Egg != status.WholeEgg {
+		return
+	}
+	var claimed int
+	if _, err := fmt.Sscanf(line.Text, "Backed up in %d houses.", &claimed); err != nil {
+		w.Errorf("the status line %q: %v", line.Text, err)
+	}
+	w.mu.Lock()
+	// Of writes that another box kept alone, this one may never have heard.
+	due := slices.DeleteFunc(slices.Clone(w.kept), func(k keptWrite) bool {
+		return !k.audit || time.Since(k.at) < statusLag || k.kept < 2 && (k.box != at.Name || k.life <= w.lost[k.box])
+	})
+	w.mu.Unlock()
+	houses := map[string]bool{}
+	for _, b := range w.c.All() {
+		if _, err := b.Running(); (err == nil && !b.Disk.Off() || time.Since(ran[b.Name]) < statusLag) && w.mayHave(b, due) {
+			houses[b.House] = true
+		}
+	}
+	if claimed > len(houses) {
+		w.Errorf("%s says %q, but only these houses run and have everything: %v", at.Name, line.Text, houses)
+	}
+}
+
+// mayHave reports whether a box has the names and the bytes of the writes. One that has just gone
+// down cannot be asked and gets the benefit of the doubt.
+func (w *world) mayHave(b *raftnodetest.Box, writes []keptWrite) bool {
+	n, err := b.Running()
+	if err != nil {
+		return true
+	}
+	if _, _, err := n.StateHash(w.space); err != nil {
+		return b.Disk.Off() // otherwise it holds no replica
+	}
+	seen, err := w.versions(w.ctx, b)
+	return err != nil || b.Disk.Off() || !slices.ContainsFunc(writes, func(k keptWrite) bool {
+		return !seen[k.id] || len(k.text) > manifest.InlineMax && !here(b, chunk.Sum([]byte(k.text)))
+	})
+}
