@@ -46,14 +46,6 @@ func (a *Appliance) notices(r *http.Request, who ident.AccountID, login string) 
 	return append(list, a.alarm.Notices(who, words.In(r.Context()))...), err
 }
 
-// figures are for those who watch servers: by the password that a keeper made for it, or as for this box's keeper.
-func (a *Appliance) figures(keepersOnly func(http.ResponseWriter, *http.Request) bool) http.Handler {
-	return keepersDoor(func(w http.ResponseWriter, r *http.Request) bool {
-		_, key, _ := r.BasicAuth()
-		return a.alarm.OpensFigures(key) || keepersOnly(w, r)
-	}, status.Metrics(a.watch))
-}
-
 // circleLeader is the box that leads the circle's own records, empty while none does.
 func (a *Appliance) circleLeader(ctx context.Context) ident.BoxID {
 	st, _ := a.node.Status(ctx) // a node that does not answer knows of none

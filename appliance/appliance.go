@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/api"
 	"redhen/appliance/boxkey"
 	"redhen/appliance/bring/porter"
+	"redhen/appliance/budget"
 	"redhen/appliance/circle"
 	"redhen/appliance/cloud"
 	"redhen/appliance/drill"
@@ -36,6 +37,7 @@ import (
 	"redhen/appliance/marriage"
 	"redhen/appliance/parting"
 	"redhen/appliance/reminder"
+	"redhen/appliance/restore"
 	"redhen/appliance/site/gate"
 	"redhen/appliance/status"
 	"redhen/appliance/stuck"
@@ -149,6 +151,7 @@ type Appliance struct {
 	torch    *torch.Torch // nil at a keyless box
 	home     *home.Home
 	reminder *reminder.Reminder
+	restores *restore.Detector
 	marriage *marriage.Registry
 	partings *parting.Partings
 	watch    *status.Watch
@@ -167,6 +170,7 @@ type Appliance struct {
 	tongues  *tongue.Tongues  // in which language people are spoken to
 	public   public           // the circle's name in the world
 	updater  *update.Updater  // nil where it takes no releases
+	hasName  atomic.Bool      // remote access is set up, so the router may forward the web ports
 	trial    atomic.Bool      // see onTrial
 	disks    *dataDisks       // nil without a card
 
@@ -179,6 +183,8 @@ type Appliance struct {
 	keyless   bool                         // it does nothing but show its files
 	plate     atomic.Pointer[plate]        // never nil
 	halted    atomic.Pointer[stuck.Reason] // of a stand-in, which has no storage, links or circle; else nil
+
+	memory *budget.Budget // of all requests
 
 	tooOld bool // for its circle: it does nothing but take an update
 
@@ -201,7 +207,7 @@ func Open(cfg Config) (*Appliance, error) {
 }
 
 func newAppliance(cfg Config) *Appliance {
-	a := &Appliance{cfg: cfg, log: cfg.Logger, unlock: func() {}, endBase: func() {}, anew: make(chan struct{}, 1)}
+	a := &Appliance{cfg: cfg, log: cfg.Logger, unlock: func() {}, endBase: func() {}, anew: make(chan struct{}, 1), memory: budget.New()}
 	a.plate.Store(&plate{})
 	return a
 }
@@ -294,7 +300,7 @@ func room(dir string) func() (int64, error) {
 func (a *Appliance) openLinks() (err error) {
 	links := p2p.Config{
 		Key: a.key, Port: a.cfg.P2P, ListenIP: a.cfg.Listen, Dir: a.cfg.Dir,
-		MDNS: a.cfg.LAN, PortMap: a.cfg.LAN, MapTCP: a.mapTCP(), Logger: a.log,
+		MDNS: a.cfg.LAN, PortMap: a.cfg.LAN, MapTCP: a.mapTCP(), MapTCPNow: a.hasName.Load, Logger: a.log,
 		Strangers: a.cfg.LAN && strangersAllowed(a.cfg.Dir),
 	}
 	if a.keyless {
@@ -362,24 +368,26 @@ func (a *Appliance) openPeople() (err error) {
 		a.useRelays()
 	}
 	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
+	a.openRestores()
 	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{
 		Box: a.id, Node: a.node, Own: a.node.Status, Free: a.node.Free, Rooms: a.node, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,
 		Outside: a.host.Outside, Outlook: a.host.Outlook, Reach: a.host.ReachOf,
-		Disk:         func() (status.Disk, error) { return status.DiskOf(a.cfg.Dir) },
-		Hardware:     func() status.Hardware { return status.ReadHardware(a.cfg.Machine, absolute(a.cfg.Dir)) },
-		Wifi:         a.wifiNow,
-		Now:          a.now,
-		Home:         a.atHome,
-		Out:          a.out,
-		Tickets:      a.circle.Desk().Tickets,
-		Public:       a.publicName,
-		Stirred:      a.node.Stirred,
-		Near:         func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
-		CardProblems: a.cardProblems,
-		MendedNotes:  a.mendedNotes,
-		File:         filepath.Join(a.cfg.Dir, statedir.Copies),
+		Disk:           func() (status.Disk, error) { return status.DiskOf(a.cfg.Dir) },
+		Hardware:       func() status.Hardware { return status.ReadHardware(a.cfg.Machine, absolute(a.cfg.Dir)) },
+		Wifi:           a.wifiNow,
+		Now:            a.now,
+		Home:           a.atHome,
+		Out:            a.out,
+		SecretsExposed: a.secretsExposed,
+		Tickets:        a.circle.Desk().Tickets,
+		Public:         a.publicName,
+		Stirred:        a.node.Stirred,
+		Near:           func() []ident.BoxID { return neighbours(a.host.Links(), lan.Here()) },
+		CardProblems:   a.cardProblems,
+		MendedNotes:    a.mendedNotes,
+		File:           filepath.Join(a.cfg.Dir, statedir.Copies),
 	})
 	if err != nil {
 		return err
@@ -390,6 +398,20 @@ func (a *Appliance) openPeople() (err error) {
 		Space: a.spaces().Space, Status: a.watch, Now: a.node.Date, Logger: a.log,
 	})
 	return nil
+}
+
+// openRestores also takes a keeper's word from the card, before any sync client is answered.
+func (a *Appliance) openRestores() {
+	if a.cfg.Boot != "" {
+		said, err := seed.TakeRestored(seed.Dir(a.cfg.Boot))
+		if said {
+			err = errors.Join(err, restore.MarkStopped(a.cfg.Dir))
+		}
+		if said && err != nil {
+			a.log.Warn("card says that the box was restored", "err", err)
+		}
+	}
+	a.restores = restore.Open(restore.Config{Box: a.id, Dir: a.cfg.Dir, Node: a.node, Logger: a.log})
 }
 
 // openCard takes over what the card says.
@@ -480,6 +502,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	inner, doorsClosed := context.WithCancel(context.WithoutCancel(ctx)) // what is under way at the doors needs the node
 	group.Go(func() error { return ended("node", a.node.Run(inner)) })
 	group.Go(func() error { return ended("members", a.circle.FollowMembers(inner)) })
+	group.Go(func() error { return ended("retirement", a.circle.ResumeRetire(ctx)) })
 	group.Go(func() error { return ended("card", a.followCard(inner)) })
 	group.Go(func() error { return ended("card", a.heedCard(ctx)) })
 	group.Go(func() error { return ended("name plate", a.keepPlate(ctx)) })
@@ -491,6 +514,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return ended("keepers", a.torch.Run(inner)) })
 	group.Go(func() error { return ended("home", a.home.Run(inner)) })
 	group.Go(func() error { return ended("partings", a.partings.Run(ctx)) })
+	group.Go(func() error { return ended("restores", a.restores.Run(ctx)) })
 	group.Go(func() error { return ended("reminder", a.reminder.Run(inner)) })
 	group.Go(func() error { return ended("marriage", a.marriage.Run(ctx)) })
 	group.Go(func() error { return ended("diary", a.watch.Run(ctx)) })

@@ -3,6 +3,8 @@ package appliance
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 
 	"redhen/appliance/account"
 	"redhen/appliance/cloud"
@@ -29,6 +31,16 @@ type shared struct {
 
 func (a *Appliance) openShared() {
 	a.shared = shared{uploads: upload.New(nil), previews: preview.New(preview.Config{}), organizer: organizer.New()}
+	a.shared.organizer.TempDir = a.cfg.Dir
+	a.shared.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
+		if a.node.Apart() { // the copy itself tells them
+			return
+		}
+		row := directory.Named{Fate: directory.EditConflict, Whose: who, Names: []string{strings.ReplaceAll(title, "/", "-")}}
+		if _, err := a.node.Command(ctx, directory.Command{Diary: row.Entry()}); err != nil {
+			a.log.Warn("conflict copy not in the event log", "err", err)
+		}
+	}
 	a.shared.photos = a.newPhotos()
 }
 
@@ -69,22 +81,33 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 	files, err := u.a.spaces().Space(ctx, id, acc.Name)
 	return cloud.Person{
 		ID: id, Login: acc.Name, Was: was, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
-		Albums: appAlbums{u.a, id},
-		Begun:  func() uint64 { return u.begun(id) },
+		Albums:  appAlbums{u.a, id},
+		History: func() string { return u.history(ctx, id) },
 	}, err
 }
 
-// begun sums up the eras in which a person's files and albums began empty.
-func (u appUsers) begun(who ident.AccountID) (sum uint64) {
+// history names the eras of a person's files and albums, and the last restore. An era begins when
+// a space goes on without most of its voters, and so perhaps without their last writes.
+func (u appUsers) history(ctx context.Context, who ident.AccountID) (text string) {
+	var anew, eras uint64
 	_ = u.a.node.Directory(func(v directory.View) error { // without records no list is given
 		for _, s := range v.SpacesOf(who) {
 			if p, _ := v.Placement(s.ID); s.Site == nil { // apps see no sites
-				sum += p.Anew
+				anew, eras = anew+p.Anew, eras+uint64(p.Begins)
 			}
 		}
 		return nil
 	})
-	return sum
+	if anew != 0 {
+		text += fmt.Sprint("-anew", anew)
+	}
+	if eras != 0 {
+		text += fmt.Sprintf("-era%x", eras)
+	}
+	if token := u.a.restores.Token(ctx); token != "" {
+		text += "-restored" + token
+	}
+	return text
 }
 
 // purge removes for good what a person has removed. What they put into albums stays there.

@@ -101,7 +101,7 @@ func (a *Appliance) openDoors() (err error) {
 
 // care is what people do for the circle and this box.
 func (a *Appliance) care() web.Care {
-	c := web.Care{Drills: a.drills, Scrubber: a.node, Strangers: a, Anew: a}
+	c := web.Care{Drills: a.drills, Scrubber: a.node, Strangers: a, Anew: a, Restored: a.restores.Mark}
 	if a.updater != nil {
 		c.Updates = a.updater
 	}
@@ -176,7 +176,7 @@ func (a *Appliance) serveHeaders(ctx context.Context, l net.Listener, h http.Han
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end() // requests that outlive lastAnswers are broken off
 	srv := &http.Server{
-		Handler:           linger.Handler(h),
+		Handler:           linger.Handler(a.memory.Handler(h)),
 		ReadHeaderTimeout: headerPatience,
 		IdleTimeout:       idlePatience,
 		MaxHeaderBytes:    maxHeader,
@@ -233,20 +233,13 @@ func (a *Appliance) publicDoors(ctx context.Context) http.Handler {
 	})
 	mux.Handle("/dav", davDoor)
 	mux.Handle("/dav/", davDoor)
-	keepersOnly := a.keepersOnly()
-	if a.updater != nil {
-		mux.Handle("/update", a.updater.Door(keepersOnly))
-	}
-	for _, request := range forKeepers() {
-		mux.Handle(request, keepersDoor(keepersOnly, a.localDoor()))
-	}
+	a.keeperRoutes(mux)
 	if keys, err := passkey.New(a.passkeys()); err != nil {
 		a.log.Error("passkeys", "err", err)
 	} else {
 		mux.Handle("/passkey", keys)
 		mux.Handle("/passkey/", keys)
 	}
-	mux.Handle("GET /metrics", a.figures(keepersOnly))
 	mux.HandleFunc("GET /healthz", a.signOfLife)
 	mux.Handle("/live/", until(ctx, a.pages)) // they would hold up the end
 	mux.Handle("/", a.pages)
@@ -297,25 +290,12 @@ func (a *Appliance) recalled(ctx context.Context, h http.Handler) http.Handler {
 	})
 }
 
-// forKeepers are the requests of the local door that the keeper of this box may send
-// from elsewhere, by name and password.
-func forKeepers() []string {
-	return []string{"GET /v1/box", "GET /v1/status", "GET /v1/diary", "GET /v1/cards", "POST /v1/gifts", "GET /v1/disks", "POST /v1/disks", "GET /v1/update", "POST /v1/update"}
-}
-
-// keepersDoor lets a keeper's program through, and no page of another site that has a
-// browser send what its keeper does not see.
-func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door http.Handler) http.Handler {
-	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if allowed(w, r) {
-			door.ServeHTTP(w, r)
-		}
-	}))
-}
-
 // localDoor is for programs on this machine that may open the socket.
-func (a *Appliance) localDoor() http.Handler {
+func (a *Appliance) localDoor() http.Handler { return api.New(a.apiConfig()) }
+
+func (a *Appliance) apiConfig() api.Config {
 	cfg := api.Config{
+		Restored:     func(ctx context.Context) error { return a.restores.Mark(ctx) },
 		SetStrangers: a.SetStrangers, Marriage: a.marriage, Naming: a, Partings: a.partings, Torch: a.torch,
 		Box: a.About, Circle: a.circle, Home: a.home, Status: a.watch, Spaces: a.spaces(), Care: a.node, Drills: a.drills, Logger: a.log,
 		Sites: a.Sites(), Bakery: a.bakery(), Image: a.image, Tongues: a.tongues,
@@ -326,7 +306,7 @@ func (a *Appliance) localDoor() http.Handler {
 	if a.disks != nil {
 		cfg.Disks = a.disks
 	}
-	return api.New(cfg)
+	return cfg
 }
 
 // About is what this box says of itself.

@@ -108,7 +108,7 @@ func (a *Appliance) publicGate(open http.Handler) http.Handler {
 				a.log.Error("pages", "err", err)
 				http.Error(w, why.Sentence(nil), http.StatusServiceUnavailable)
 			default:
-				shut.Handler(why).ServeHTTP(w, r)
+				homeOnly(shut.Handler(why)).ServeHTTP(w, r)
 			}
 		})
 	})

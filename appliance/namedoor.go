@@ -2,13 +2,11 @@ package appliance
 
 import (
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"redhen/appliance/ingress"
 	"redhen/appliance/words"
-	"redhen/provision/p2p/netaddr"
 )
 
 // nameDoor looks at the name that a visitor asks for, before the pages do: whoever asks for
@@ -61,8 +59,7 @@ func (a *Appliance) siteName(host string) siteName {
 func (d *nameDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	names := d.names()
 	host := ingress.HostOf(r)
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	outside, site := netaddr.IsPublic(from.Addr().Unmap()), noSite
+	outside, site := inClearFromInternet(r), noSite
 	if len(names) > 0 && !slices.Contains(names, host) {
 		site = d.site(host)
 	}
@@ -76,7 +73,7 @@ func (d *nameDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case site == unreadyName || site == claimedName && outside:
 		plainly(w, r, http.StatusServiceUnavailable, "hosts.soon")
 	case len(names) == 0:
-		d.next.ServeHTTP(w, r)
+		homeOnly(d.next).ServeHTTP(w, r)
 	default:
 		d.inClear(w, r, names, outside)
 	}
@@ -92,7 +89,7 @@ func (d *nameDoor) inClear(w http.ResponseWriter, r *http.Request, names []strin
 	host := ingress.HostOf(r)
 	if !slices.Contains(names, host) {
 		if !outside || !d.held(names[0]) {
-			d.next.ServeHTTP(w, r)
+			homeOnly(d.next).ServeHTTP(w, r)
 			return
 		}
 		host = names[0]

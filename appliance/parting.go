@@ -14,6 +14,9 @@ func (a *Appliance) newPartings() *parting.Partings {
 	})
 }
 
+// Partings returns the part of this box that handles circle splits.
+func (a *Appliance) Partings() *parting.Partings { return a.partings }
+
 // out tells the status whether this box has parted, or was called stolen.
 func (a *Appliance) out() *status.Out {
 	self, _ := a.circle.Newest().Box(a.id)

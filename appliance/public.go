@@ -186,6 +186,9 @@ func (a *Appliance) followName(ctx context.Context) error {
 
 func (a *Appliance) wantCerts(ctx context.Context) error {
 	s, ok, err := a.public.domain.Settings()
+	if err == nil {
+		a.hasName.Store(ok)
+	}
 	switch {
 	case errors.Is(err, vault.ErrLocked):
 		return nil // it comes from another box
@@ -217,18 +220,34 @@ func (a *Appliance) afterTheft(ctx context.Context) error {
 	if leads, some := a.leadsCircle(ctx); !leads || !some {
 		return nil
 	}
-	raw, err := a.public.vault.Get(rotatedName)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if done, err := a.rotatedSince(stolen); done || err != nil {
 		return err
-	}
-	if done, err := strconv.ParseUint(string(raw), 10, 64); err == nil && done >= stolen {
-		return nil
 	}
 	a.log.Info("secrets that a stolen box knows are changed")
 	if err := errors.Join(a.public.vault.Rotate(ctx), a.public.certs.Replace(ctx)); err != nil {
 		return err
 	}
 	return a.public.vault.Put(ctx, rotatedName, strconv.AppendUint(nil, stolen, 10))
+}
+
+// rotatedSince reports whether the secrets were changed after a revision of the roster.
+func (a *Appliance) rotatedSince(rev uint64) (bool, error) {
+	raw, err := a.public.vault.Get(rotatedName)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	done, err := strconv.ParseUint(string(raw), 10, 64)
+	return err == nil && done >= rev, nil
+}
+
+// secretsExposed reports whether afterTheft is not known to have done its work.
+func (a *Appliance) secretsExposed() bool {
+	stolen := a.circle.Roster().LastShutOut()
+	if stolen == 0 || a.public.vault == nil {
+		return false
+	}
+	done, _ := a.rotatedSince(stolen) // what cannot be read is not known
+	return !done
 }
 
 func servesHere(dir string) bool { return switchedOn(filepath.Join(dir, statedir.Visitors)) }
@@ -241,7 +260,7 @@ func (a *Appliance) ServeVisitors(on bool) error {
 
 var _ vault.Node = (*raftnode.Node)(nil)
 
-// mapTCP are the ports that the router should pass through for visitors.
+// mapTCP are the ports that the router should pass through for visitors, while the circle has a name.
 func (a *Appliance) mapTCP() (ports []int) {
 	if a.cfg.HTTPS == "" {
 		return nil

@@ -367,6 +367,7 @@ func TestAStuckBoxTakesAnotherWifi(t *testing.T) {
 		for _, method := range []string{"GET", "POST"} {
 			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(at), Port: 80})
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, "http://"+at+"/wifi", strings.NewReader("other="+at))
+			r.RemoteAddr = "192.168.1.20:4711"
 			r.Header.Set("Origin", "http://"+at)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			if door.ServeHTTP(w, r); w.Code != want {

@@ -44,14 +44,14 @@ func (a *Appliance) awaitUpdate(ctx context.Context) error {
 	group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.socket, api.OnlyUpdates(a.localDoor()))) })
 	if a.http != nil {
 		doors := a.air.atDoor(a.updateDoors(), a.claimed)
-		group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.http, doors)) })
+		group.Go(func() error { return ended("doors", a.serveDoor(ctx, a.http, homeOnly(doors))) })
 	}
 	return group.Wait()
 }
 
 // updateDoors are the pages of a box that waits for an update.
 func (a *Appliance) updateDoors() http.Handler {
-	mux, keepersOnly := http.NewServeMux(), a.keepersOnly()
+	mux, keepersOnly := http.NewServeMux(), a.keepersOnly(mayChange)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
 	mux.Handle("PUT /update", a.updater.Door(keepersOnly))
 	mux.Handle("GET /update", keepersDoor(keepersOnly, http.HandlerFunc(a.askForUpdate)))

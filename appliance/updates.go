@@ -11,13 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/api"
 	"redhen/appliance/circle"
-	"redhen/appliance/dav"
 	"redhen/appliance/status"
 	"redhen/appliance/update"
-	"redhen/appliance/words"
 	"redhen/images/datadisk"
 	"redhen/images/flash"
 	"redhen/images/layout"
@@ -315,24 +312,4 @@ func (a *Appliance) serves(ctx context.Context) error {
 		return errNotServing
 	}
 	return nil
-}
-
-// keepersOnly lets the keeper of this box through, by name and password.
-func (a *Appliance) keepersOnly() func(http.ResponseWriter, *http.Request) bool {
-	auth := dav.NewPasswords(a.accounts, account.Realm, nil)
-	return func(w http.ResponseWriter, r *http.Request) bool {
-		who, err := auth.Authenticate(w.Header(), r)
-		if err != nil {
-			dav.Refuse(w, words.For(r), err, "update.who")
-			return false
-		}
-		if roster := a.circle.Roster(); roster != nil {
-			if me, ok := roster.Box(a.key.BoxID()); ok && me.Keeper == who {
-				return true
-			}
-		}
-		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprintln(w, words.For(r).Say("update.keeper"))
-		return false
-	}
 }

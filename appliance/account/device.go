@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"redhen/provision/ident"
@@ -134,6 +135,14 @@ func matchDevice(devices []directory.Device, password string) bool {
 	return found == 1
 }
 
+// WithoutDigest returns the device with a record that serves Basic authentication only.
+func WithoutDigest(d directory.Device) directory.Device {
+	if r, err := decodeDevice(d.Record); err == nil {
+		d.Record = wire.MustMarshal(deviceRecord{Format: r.Format, Sum: r.Sum})
+	}
+	return d
+}
+
 // Algorithm is a hash of Digest authentication, as RFC 7616 names it.
 type Algorithm string
 
@@ -152,7 +161,13 @@ func (a *Accounts) Digests(ctx context.Context, name, realm string) (ident.Accou
 // DigestsBy is Digests with the algorithm named; none for an unknown one.
 func (a *Accounts) DigestsBy(_ context.Context, alg Algorithm, name, realm string) (ident.AccountID, []string) {
 	// The client hashed the name as it was typed: no cleaning here.
-	person, ok, err := a.byName(name)
+	var person directory.Account
+	var ok bool
+	err := a.look(func(v directory.View) {
+		person, ok = v.AccountByName(name)
+		// mutant: take Digest hashes that a stolen box has
+		person.Devices = slices.DeleteFunc(person.Devices, func(d directory.Device) bool { return v.DigestExposed(person.ID, d.ID) })
+	})
 	if err != nil || !ok {
 		return "", nil
 	}

@@ -84,3 +84,8 @@ func (c *Client) GiveUpUnsent(ctx context.Context) error {
 func (c *Client) Scrub(ctx context.Context, tell func(Scrubbing)) (Scrubbing, error) {
 	return followed(ctx, c, "/v1/scrub", nil, tell)
 }
+
+// Restored tells the box that its data was restored from an old copy.
+func (c *Client) Restored(ctx context.Context) error {
+	return c.ask(ctx, "POST", "/v1/restored", nil, nil)
+}

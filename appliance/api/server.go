@@ -63,10 +63,12 @@ type Config struct {
 	Image func(*words.Words) string
 	// SetStrangers switches the help of strangers on or off.
 	SetStrangers func(on bool) error
-	Naming       Naming
-	Marriage     *marriage.Registry // nil: no other circle is joined or taken in
-	Tongues      *tongue.Tongues    // nil: nobody chose a language
-	Logger       *slog.Logger
+	// Restored records that the data was restored from an old copy.
+	Restored func(context.Context) error
+	Naming   Naming
+	Marriage *marriage.Registry // nil: no other circle is joined or taken in
+	Tongues  *tongue.Tongues    // nil: nobody chose a language
+	Logger   *slog.Logger
 }
 
 // Home is where boxes wait that were given up and are back; *home.Home is one.
@@ -109,6 +111,7 @@ func New(cfg Config) http.Handler {
 	handle("PUT /v1/names", s.rename)
 	handle("GET /v1/room", s.room)
 	handle("PUT /v1/room", s.giveRoom)
+	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.Restored(r.Context()) })
 	handle("POST /v1/anew", notStuck)
 	handle("POST /v1/found", s.found)
 	mux.HandleFunc("POST /v1/join", s.join)

@@ -2,6 +2,7 @@ package appliancetest
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -22,6 +23,8 @@ type Browser struct {
 	At *Box
 	// From is its address.
 	From netip.Addr
+	// TLS has its requests count as encrypted.
+	TLS bool
 
 	client *http.Client
 }
@@ -32,7 +35,7 @@ func (b *Box) Browser() *Browser {
 	br := &Browser{At: b, From: netip.MustParseAddr("192.168.1.20")}
 	br.client = &http.Client{Jar: jar, Transport: &http.Transport{
 		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return br.At.door.dial(ctx, br.From) },
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return br.At.door.dial(ctx, br.From, br.TLS) },
 	}}
 	return br
 }
@@ -110,10 +113,13 @@ type door struct {
 
 func newDoor() *door { return &door{lines: make(chan net.Conn), closed: make(chan struct{})} }
 
-func (d *door) dial(ctx context.Context, from netip.Addr) (net.Conn, error) {
+func (d *door) dial(ctx context.Context, from netip.Addr, encrypted bool) (net.Conn, error) {
 	near, far := net.Pipe()
+	if far = (caller{far, from}); encrypted {
+		far = overTLS{far}
+	}
 	select {
-	case d.lines <- caller{far, from}:
+	case d.lines <- far:
 		return buffered{near}, nil
 	case <-d.closed:
 		return nil, errOff
@@ -150,6 +156,14 @@ type caller struct {
 // RemoteAddr implements net.Conn.
 func (c caller) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(c.from, 4711))
+}
+
+// overTLS is a connection for which net/http sets Request.TLS.
+type overTLS struct{ net.Conn }
+
+// ConnectionState is what net/http asks for.
+func (overTLS) ConnectionState() tls.ConnectionState {
+	return tls.ConnectionState{HandshakeComplete: true}
 }
 
 // buffered is a line that takes bytes as a socket does, also when the other end has answered early and left.

@@ -246,7 +246,7 @@ func TestRefusedByTwoAndGoneAtTheThird(t *testing.T) {
 		h.ticks(oak)
 		h.Until("the first copy goes at once", time.Minute, func() bool { _, s := h.report(oak); return s.Copies == 2 })
 		h.ticks(mill)
-		zoe.opens("/").says("All yours is in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
+		zoe.opens("/").says("Backed up in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
 		h.Until("one house is left", time.Minute, func() bool { _, s := h.report(oak); return s.Copies == 1 && s.Last != "" })
 		time.Sleep(10 * time.Second) // simulated; Mill Lane hears that it is counted no more
 		zoe.opens("/").says("All yours is in one house only: Hill Top.")

@@ -4,22 +4,12 @@ package appliancetest_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
 	"redhen/raftnode/directory"
 )
-
-// awaits waits until a page has a text.
-func (v village) awaits(who reader, path, text string) {
-	v.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !strings.Contains(who.opens(path).text(), text) && time.Now().Before(end); {
-		time.Sleep(2 * time.Second)
-	}
-	who.opens(path).says(text)
-}
 
 // startsAgain waits until a box has ended to move into another circle, and starts it, as its program does.
 func (v village) startsAgain(b *appliancetest.Box) {

@@ -87,6 +87,15 @@ func (r read) says(texts ...string) read {
 	return r
 }
 
+// awaits waits until a page has a text.
+func (v village) awaits(who reader, path, text string) {
+	v.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); !strings.Contains(who.opens(path).text(), text) && time.Now().Before(end); {
+		time.Sleep(2 * time.Second)
+	}
+	who.opens(path).says(text)
+}
+
 // keeps waits until a box has a new file of robin's kept in so many houses.
 func (v village) keeps(b *appliancetest.Box, path string, houses int) {
 	v.t.Helper()

@@ -53,6 +53,7 @@ type Node interface {
 	News() <-chan struct{}
 	TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error
 	Apart() bool
+	Barrier(ctx context.Context) error
 }
 
 var _ Node = (*raftnode.Node)(nil)
@@ -89,6 +90,7 @@ type Circle struct {
 	entered  atomic.Bool                  // this box was let in, though its directory may not be here yet
 	belonged atomic.Bool                  // this box was in a circle, whatever its directory says now
 	left     atomic.Bool                  // this box has left, though its directory may not say so yet
+	retiring atomic.Bool                  // Retire was called since the start
 }
 
 // New returns a Circle over a node and a host that are about to run.

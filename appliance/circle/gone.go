@@ -53,7 +53,7 @@ func (c *Circle) gone(ctx context.Context, kind roster.Kind, box, replacement, k
 	if err := c.maySay(key, body.Box, change); err != nil {
 		return 0, err
 	}
-	out, err := c.command(ctx, directory.Command{Petition: &directory.SignPetition{Change: change}})
+	out, err := c.sign(ctx, change, key)
 	if err == nil && out.Code == directory.Waiting && out.Needs == 0 {
 		err = c.awaitOut(ctx, body.Box)
 	}
@@ -98,7 +98,7 @@ func (c *Circle) goneBody(kind roster.Kind, box, replacement string) (body roste
 			}
 			body.Replacement = fresh.ID
 		}
-		for _, p := range v.Petitions() {
+		for _, p := range v.Requests() {
 			if waiting, err := p.Change.GoneBody(); err == nil && p.Change.Kind == kind && same(waiting, body) {
 				body = waiting
 			}

@@ -36,10 +36,12 @@ const (
 // its copies move there, they learn to decide without this box, and then it signs that it
 // leaves. When Retire returns it may be switched off. tell hears how far it is. It returns an error and stays when it alone has something. When ctx ends on the
 // way, the box goes on leaving and can be called back by StayAfterAll, or Retire called again.
+// After a restart, ResumeRetire goes on with it.
 func (c *Circle) Retire(ctx context.Context, tell func(Leaving)) error {
 	if err := c.mayRetire(); err != nil {
 		return err
 	}
+	c.retiring.Store(true)
 	if err := c.drain(ctx, tell); err != nil {
 		return err
 	}
@@ -52,6 +54,49 @@ func (c *Circle) Retire(ctx context.Context, tell func(Leaving)) error {
 		}
 		return err
 	}
+	return c.signOff(ctx)
+}
+
+// ResumeRetire finishes a Retire that a restart has interrupted. It returns nil when the box has
+// left, when it is not leaving or is called back, and when ctx ends.
+func (c *Circle) ResumeRetire(ctx context.Context) error {
+	for c.Claimed() && !c.caughtUp(ctx) { // the state here may be older than the start of the retirement
+		if sleep(ctx) != nil {
+			return nil
+		}
+	}
+	for !c.retiring.Load() && c.isLeaving() && sleep(ctx) == nil {
+		l, err := c.leaving(ctx)
+		if err == nil && l == (Leaving{}) && c.placedHere() == "" && c.isLeaving() {
+			try, end := context.WithTimeout(ctx, decideFor)
+			err = c.signOff(try)
+			end()
+		}
+		if err != nil {
+			c.log.Debug("resume retirement", "err", err)
+		}
+	}
+	return nil
+}
+
+// caughtUp reports whether the state here has all that the circle has committed.
+func (c *Circle) caughtUp(ctx context.Context) bool {
+	ctx, end := context.WithTimeout(ctx, decideFor)
+	defer end()
+	return !c.cfg.Node.Apart() && c.cfg.Node.Barrier(ctx) == nil
+}
+
+// isLeaving reports whether this box has begun to retire and is still a member.
+func (c *Circle) isLeaving() (is bool) {
+	_ = c.look(func(v directory.View) error { // a box without a circle is not leaving
+		is = v.BoxSettings(c.cfg.Key.BoxID()).Leaving && v.Roster().Active(c.cfg.Key.BoxID())
+		return nil
+	})
+	return is && !c.Left()
+}
+
+// signOff is the last step of a retirement.
+func (c *Circle) signOff(ctx context.Context) error {
 	body, err := c.retireBody()
 	if err != nil {
 		return err

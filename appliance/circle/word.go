@@ -69,13 +69,17 @@ func (c *Circle) AskForWord(ctx context.Context, id ident.AccountID, key ident.K
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	return c.SignPetition(ctx, roster.NewRekey(roster.KeeperBody{
 		Circle: r.Circle(), Box: me.ID, Rev: me.KeeperRev(), Keeper: id, KeeperKey: key.Public(), Helper: next.Helper, Time: c.cfg.Now().UnixMilli(),
-	}, key, c.cfg.Key))
+	}, key, c.cfg.Key), key)
 }
 
-// SignPetition hands signatures in, and returns how many more are needed.
-func (c *Circle) SignPetition(ctx context.Context, change roster.Change) (more int, err error) {
-	out, err := c.command(ctx, directory.Command{Petition: &directory.SignPetition{Change: change}})
+// SignPetition submits a change that key has signed, and returns how many more signatures are needed.
+func (c *Circle) SignPetition(ctx context.Context, change roster.Change, key ident.Key) (more int, err error) {
+	out, err := c.sign(ctx, change, key)
 	return out.Needs, err
+}
+
+func (c *Circle) sign(ctx context.Context, change roster.Change, key ident.Key) (directory.Outcome, error) {
+	return directory.Sign(change, key, c.look, func(cmd directory.Command) (directory.Outcome, error) { return c.command(ctx, cmd) })
 }
 
 // EndPetition has somebody end a petition in which they have a part.

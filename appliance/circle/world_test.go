@@ -204,3 +204,6 @@ func (w *world) wants(what string, err error, code string) {
 		w.t.Errorf("%s: %v (%+v), want code %s", what, err, words, code)
 	}
 }
+
+// Barrier implements circle.Node: the state in memory is always current.
+func (*node) Barrier(context.Context) error { return nil }

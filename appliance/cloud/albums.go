@@ -81,7 +81,8 @@ func (q *request) giveHeart(p string) (done bool, _ error) {
 		return false, nil
 	}
 	var read bytes.Buffer
-	body, err := davxml.Read(io.TeeReader(q.r.Body, &read))
+	q.r.Body = io.NopCloser(io.TeeReader(q.r.Body, &read))
+	body, err := davxml.Read(q.r)
 	if err != nil {
 		return false, err
 	}

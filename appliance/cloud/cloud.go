@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -44,17 +43,19 @@ type Person struct {
 	Marks seen.Space
 	// Albums stand in their top folder; nil means none.
 	Albums mounts.Albums
-	// Begun is another number whenever their space or one of the albums has begun empty after a loss; nil or zero: none has.
-	Begun func() uint64
+	// History changes whenever their space or one of the albums may have lost writes, as in a takeover
+	// or a restore. Nil, or an empty text, means that this has never happened.
+	History func() string
 }
 
-// fingerprint is another one for each time that a space began empty: a desktop app that was off meanwhile has no cookie
-// that tells, and would remove all that it has.
+// fingerprint adds the history to the fingerprint of a visit. A desktop app that was restarted has
+// no cookie that tells what it has seen, and would delete its own copies of what was lost.
 func (p Person) fingerprint(ofVisit string) string {
-	if p.Begun == nil || p.Begun() == 0 {
+	// mutant: the fingerprint ignores lost history
+	if p.History == nil {
 		return ofVisit
 	}
-	return ofVisit + "-anew" + strconv.FormatUint(p.Begun(), 10)
+	return ofVisit + p.History()
 }
 
 // inPaths is the name by which the app knows the person.

@@ -36,6 +36,11 @@ func (q *request) files() error {
 	if p, err = q.enter(p); err != nil {
 		return err
 	}
+	if q.r.Method != "PROPFIND" { // a listing has a stricter check of its own
+		if err := dav.CatchUp(q.w, q.r, q.in.Files); err != nil {
+			return err
+		}
+	}
 	switch q.r.Method {
 	case "PROPFIND":
 		return q.list(root, p)
@@ -163,7 +168,7 @@ func (q *request) depth() (inside bool, _ error) {
 
 // propfind reads what a PROPFIND wants.
 func (q *request) propfind() (asked davxml.Asked, inside bool, err error) {
-	body, err := davxml.Read(q.r.Body)
+	body, err := davxml.Read(q.r)
 	if err == nil {
 		inside, err = q.depth()
 	}

@@ -18,7 +18,7 @@ import (
 
 // search answers a SEARCH: the phones' page of photos, among others.
 func (q *request) search() error {
-	body, err := davxml.Read(q.r.Body)
+	body, err := davxml.Read(q.r)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (q *request) has(p string) bool {
 
 // favourites answers the REPORT by which the iPhone asks for them.
 func (q *request) favourites(root, dir string) error {
-	body, err := davxml.Read(q.r.Body)
+	body, err := davxml.Read(q.r)
 	if err != nil {
 		return err
 	}

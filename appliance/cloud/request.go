@@ -1,6 +1,8 @@
 package cloud
 
 import (
+	"redhen/appliance/organizer"
+
 	"errors"
 	"net/http"
 	"strings"
@@ -112,6 +114,10 @@ func (q *request) explain(err error) (int, string) {
 		}
 	}
 	switch {
+	case errors.Is(err, davxml.ErrTooLarge):
+		t = space.Said(w, t.Status, "xml-limit")
+	case errors.Is(err, organizer.TooLarge):
+		t = space.Said(w, t.Status, "item-limit")
 	case errors.Is(err, errUnknown):
 		t = space.Said(w, http.StatusNotFound, "not-here")
 	case errors.Is(err, errRemovedFolder):

@@ -27,6 +27,11 @@ const (
 	besideHeader = "Redhen-Beside"
 	// insistHeader of a request is the number of houses without which it is to be refused.
 	insistHeader = "Redhen-Insist"
+	// staleHeader is "1" on the answers of a box that cannot tell whether other houses have newer data.
+	staleHeader = "Redhen-Stale"
+	// freshHeader of a request is "required" if it wants 503 instead of such an answer.
+	freshHeader = "Redhen-Fresh"
+
 	// maxBody bounds the XML of a request, in bytes.
 	maxBody = 256 << 10
 )
@@ -124,6 +129,11 @@ func (q *request) serve() (err error) {
 	if q.atTop() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME opens the highest folder that answers
 		return space.ErrNotFound
 	}
+	if q.fs != nil && q.mount == nil { // whoever mounts this handler has done it
+		if err := CatchUp(q.w, q.r, q.fs); err != nil {
+			return err
+		}
+	}
 	switch q.r.Method {
 	case "PROPFIND":
 		return q.propfind()
@@ -152,6 +162,19 @@ func (q *request) serve() (err error) {
 		return q.unlock()
 	}
 	return &refusal{http.StatusMethodNotAllowed, errMethod}
+}
+
+// CatchUp has a request wait briefly for a box that lags, and marks the answer if it still may. It
+// returns space.ErrBehind if the request refuses such an answer.
+func CatchUp(w http.ResponseWriter, r *http.Request, files *space.FS) error {
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == "PROPFIND"
+	if files.CatchUp(r.Context(), reads) {
+		return nil
+	}
+	if w.Header().Set(staleHeader, "1"); r.Header.Get(freshHeader) == "required" {
+		return space.ErrBehind
+	}
+	return nil
 }
 
 // atTop reports whether it is about the top of the server, where Windows begins.

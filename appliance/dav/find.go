@@ -1,6 +1,10 @@
 package dav
 
 import (
+	"errors"
+
+	"redhen/appliance/budget"
+
 	"bytes"
 	"context"
 	"encoding/xml"
@@ -39,7 +43,10 @@ func (q *request) propfind() error {
 
 // document returns the XML of a request.
 func (q *request) document() ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(q.w, q.r.Body, maxBody))
+	body, err := budget.ReadText(q.r.Context(), q.r.Body, q.r.ContentLength, maxBody)
+	if errors.Is(err, budget.ErrSpent) {
+		return nil, err
+	}
 	if err != nil || !validXML(body) {
 		return nil, &refusal{http.StatusBadRequest, errBadRequest}
 	}

@@ -74,10 +74,10 @@ func report(t testing.TB) Report {
 
 func TestReportsInWords(t *testing.T) {
 	for want, change := range map[string]func(*Report){
-		"Mill Lane played dead for a minute, and people carried on at hill and oak: log in, read and write. It is back by itself. Nothing is lost.":                                                                   func(*Report) {},
-		"The drill did not come about: Mill Lane was in reach all the time, or back too early. Nothing is lost. Try again in ten minutes.":                                                                            func(r *Report) { r.Silent = false },
-		"Mill Lane played dead for a minute, and not all went well: at hill reading did not work. Nothing is lost. See how the circle is, and show the report to somebody who can help.":                              func(r *Report) { r.Proofs[1].Read = false },
-		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. Nothing is lost. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.Proofs[0].Login, r.Back = false, false },
+		"Mill Lane played dead for a minute, and people carried on at hill and oak: log in, read and write. It is back by itself. Nothing is lost.":                                                                           func(*Report) {},
+		"The drill did not come about: Mill Lane was in reach all the time, or back too early. Nothing is lost. Try again in ten minutes.":                                                                                    func(r *Report) { r.Silent = false },
+		"Mill Lane played dead for a minute, and not all went well: at hill reading did not work. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.":                              func(r *Report) { r.Proofs[1].Read = false },
+		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.Proofs[0].Login, r.Back = false, false },
 	} {
 		r := report(t)
 		change(&r)

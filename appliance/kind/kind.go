@@ -216,3 +216,13 @@ var table = sync.OnceValue(func() map[string]string {
 		".exe": "application/vnd.microsoft.portable-executable", ".apk": "application/vnd.android.package-archive", ".js": "text/javascript", ".html": "text/html", ".htm": "text/html", ".xhtml": "application/xhtml+xml", ".mjs": "text/javascript", ".css": "text/css", ".xml": "text/xml", ".json": "application/json", ".wasm": "application/wasm",
 	}
 })
+
+// Recognized reports whether the first bytes of a file are those of a known format, or text.
+func Recognized(head []byte) bool { return mimetype.Detect(head).Parent() != nil }
+
+// IsImageOrVideo reports whether they are those of any picture or video format, also one that no
+// page shows.
+func IsImageOrVideo(head []byte) bool {
+	media := mimetype.Detect(head).String()
+	return strings.HasPrefix(media, "video/") || strings.HasPrefix(media, "image/") && !strings.HasPrefix(media, "image/svg") && !strings.HasPrefix(media, "image/vnd.d")
+}

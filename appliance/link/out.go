@@ -1,10 +1,13 @@
 package link
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
@@ -60,6 +63,10 @@ func (v *Visit) out(ctx context.Context, file *space.File) (*Out, error) {
 		return nil, err
 	case mayTell(info.Name, head):
 		return nil, ErrPlace
+	case !kind.Recognized(head):
+		if head, err = io.ReadAll(io.NewSectionReader(file, 0, min(info.Size, cameraHead))); err != nil || hasCameraData(head) {
+			return nil, cmp.Or(err, ErrPlace)
+		}
 	}
 	return out, nil
 }
@@ -67,7 +74,27 @@ func (v *Visit) out(ctx context.Context, file *space.File) (*Out, error) {
 // mayTell reports whether a file is a photo, a film or the notes on one, by its name or by its bytes.
 func mayTell(name string, head []byte) bool {
 	named, _ := kind.OfName(name)
-	return taken.Is(name) || seen(named) || seen(kind.Of("", head)) || strings.EqualFold(path.Ext(name), ".xmp")
+	return taken.Is(name) || seen(named) || seen(kind.Of("", head)) || kind.IsImageOrVideo(head) ||
+		slices.Contains(strings.Fields(cameraEndings), strings.ToLower(path.Ext(name)))
+}
+
+// cameraEndings are those of raw formats that ExifTool reads, and of XMP sidecars. ".raw" is also
+// used for other data, and is judged by its bytes.
+const cameraEndings = `.3fr .ari .arq .arw .bay .cap .cr2 .cr3 .crm .crw .cs1 .dcr .dcs .drf .eip .erf .fff .gpr .iiq .k25 .kdc .lfp .lri .mdc
+	.mef .mos .mrw .nef .nrw .orf .ori .pef .ptx .pxn .r3d .raf .rw2 .rwl .rwz .sr2 .srf .srw .x3f .xmp`
+
+// cameraHead is how many bytes of a file of an unknown format are searched for a camera's data.
+const cameraHead = 256 << 10
+
+// hasCameraData reports whether bytes of an unknown format look like those of a camera. Nearly all
+// raw formats are TIFF with a mark of their own, or have a TIFF, an Exif or a JPEG near their start.
+func hasCameraData(head []byte) bool {
+	if len(head) >= 8 && (string(head[:2]) == "II" && head[7] == 0 || string(head[:2]) == "MM" && head[4] == 0) {
+		return true
+	}
+	return slices.ContainsFunc([]string{
+		"II*\x00\x08\x00", "MM\x00*\x00\x00", "Exif\x00\x00", "\xff\xd8\xff\xdb\x00", "\xff\xd8\xff\xe0\x00", "<x:xmpmeta", "HEAPCCDR",
+	}, func(mark string) bool { return bytes.Contains(head, []byte(mark)) })
 }
 
 func seen(k kind.Kind) bool { return k.Class == kind.Picture || k.Class == kind.Film }

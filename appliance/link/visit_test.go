@@ -293,6 +293,7 @@ func (c *circle) paced(ada *appliancetest.Browser) {
 	c.put("ada", "/large.bin", make([]byte, 7_500_000))
 	l, br := c.link(ada, "space", "ada", "path", "/large.bin"), c.oak.Browser()
 	file := c.find(br.Get(l.at), `href="([^"]*/get/[^"]*)"`)[0]
+	br.TLS = true
 	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // from 5 Mbit/s upwards
 		br.From = netip.MustParseAddr(from)
 		begun := time.Now()

@@ -96,6 +96,7 @@ func (f *follower) look(ctx context.Context, s *suit) (err error) {
 		return nil
 	}
 	closed := e.Holds() && e.Closed != 0
+	f.watchApplicant(e.By, closed)
 	for _, box := range f.whom(closed) {
 		if err = errors.Join(err, f.ask(ctx, box, mine)); f.moved {
 			return nil
@@ -106,9 +107,36 @@ func (f *follower) look(ctx context.Context, s *suit) (err error) {
 		if dial := pair.Dial(ctx, s.joiner); dial != nil {
 			return errors.Join(err, dial)
 		}
-		err = errors.Join(err, f.ask(ctx, e.Outlook.Inviter, mine))
+		failed := f.ask(ctx, e.Outlook.Inviter, mine)
+		err = errors.Join(err, failed)
+		notTaken := !f.eager && (failed == nil || p2p.WasReset(failed)) // until it has the records, the inviter turns this box away
+		if notTaken && f.applicantLost() {
+			f.log.Info("merge is called off: the applicant is offline", "box", e.By.Short())
+			return f.engage(ctx, directory.Engage{Step: directory.CallingOff, Ticket: e.Ticket, Why: ApplicantLost, Closed: true})
+		}
 	}
 	return err
+}
+
+// applicantTimeout is how long closed records wait for the box that hands them over.
+const applicantTimeout = time.Minute
+
+// watchApplicant notes since when the box that hands closed records over has been offline.
+func (r *Registry) watchApplicant(box ident.BoxID, closed bool) {
+	online := box == r.self || slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.Box == box && l.State != p2p.None })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if online || !closed {
+		r.applicantOffline = time.Time{}
+	} else if r.applicantOffline.IsZero() {
+		r.applicantOffline = time.Now()
+	}
+}
+
+func (r *Registry) applicantLost() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.applicantOffline.IsZero() && time.Since(r.applicantOffline) >= applicantTimeout
 }
 
 // refusedCall reports whether the inviter takes the invite no more.

@@ -30,17 +30,18 @@ func (p Place) impossible() bool {
 
 // What stands in Hitch.Why and in directory.Engagement.Why, beside the codes of a refused directory.Marry.
 const (
-	OldHere   = "old-here"   // boxes of this circle have to be updated first
-	OldThere  = "old-there"  // boxes of the other one have to
-	Away      = "away"       // the inviter is not in reach
-	Own       = "own"        // the invite is one of this circle
-	Engaged   = "engaged"    // this circle is about to join one already
-	NoneAsked = "none-asked" // it is not
-	TooLarge  = "too-large"  // its records are
-	Rejected  = "rejected"   // a keeper there said no
-	Ended     = "ended"      // the invite holds no more
-	CalledOff = "called-off" // by a keeper here
-	TooLate   = "too-late"   // to call it off: the records are being handed over
+	OldHere       = "old-here"       // boxes of this circle have to be updated first
+	OldThere      = "old-there"      // boxes of the other one have to
+	Away          = "away"           // the inviter is not in reach
+	Own           = "own"            // the invite is one of this circle
+	Engaged       = "engaged"        // this circle is about to join one already
+	NoneAsked     = "none-asked"     // it is not
+	TooLarge      = "too-large"      // its records are
+	Rejected      = "rejected"       // a keeper there said no
+	Ended         = "ended"          // the invite holds no more
+	CalledOff     = "called-off"     // by a keeper here
+	ApplicantLost = "applicant-lost" // the box that was handing the records over went offline
+	TooLate       = "too-late"       // to call it off: the records are being handed over
 )
 
 // Error names the code.

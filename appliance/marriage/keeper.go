@@ -133,5 +133,5 @@ func (r *Registry) CallOff(ctx context.Context, keeper ident.AccountID) error {
 }
 
 func (r *Registry) stuck(e directory.Engagement) bool {
-	return e.Closed != 0 && r.cfg.Node.Date().Sub(time.UnixMilli(e.Closed)).Abs() > stuckAfter
+	return e.Closed != 0 && (r.applicantLost() || r.cfg.Node.Date().Sub(time.UnixMilli(e.Closed)).Abs() > stuckAfter)
 }

@@ -48,6 +48,8 @@ type Registry struct {
 	suitors map[ident.BoxID]Suitor
 	talk    talk
 	behind  *Behind
+	// applicantOffline is since when the box that hands closed records over has been offline; else zero.
+	applicantOffline time.Time
 }
 
 // New returns a Registry that answers others at once, and does its own circle's part while Run runs.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/ticket"
@@ -167,6 +168,13 @@ func (r *Registry) handOver(ctx context.Context, s *suit, e directory.Engagement
 func (r *Registry) dowry() (d directory.Dowry, err error) {
 	err = r.look(func(v directory.View) error {
 		d = v.Dowry()
+		for _, a := range d.Accounts { // the other circle does not know of this one's thefts
+			for i, device := range a.Devices {
+				if v.DigestExposed(a.ID, device.ID) {
+					a.Devices[i] = account.WithoutDigest(device)
+				}
+			}
+		}
 		return nil
 	})
 	return d, err

@@ -1,6 +1,8 @@
 package organizer
 
 import (
+	"redhen/appliance/organizer/ical"
+
 	"cmp"
 	"context"
 	"slices"
@@ -43,11 +45,12 @@ type Agenda struct {
 // seen in loc. To-dos and what is cancelled are not among them.
 func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.Time, loc *time.Location) (Agenda, error) {
 	var a Agenda
+	var work ical.Work
 	err := o.each(ctx, files, Calendar, func(c Collection, it Item) {
 		if a.Partial = a.Partial || it.gist == nil; it.Component() != "VEVENT" {
 			return
 		}
-		times, all := it.gist.event.Times(from, to, loc, min(maxTimes, maxAgenda-len(a.Occurrences)))
+		times, all := work.Times(it.gist.event, from, to, loc, min(maxTimes, maxAgenda-len(a.Occurrences)))
 		a.Partial = a.Partial || !all
 		for _, t := range times {
 			if !t.Cancelled {

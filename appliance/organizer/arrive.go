@@ -22,13 +22,17 @@ type arrival struct {
 
 // write writes entries of different UIDs into a collection.
 func (im *importer) write(ctx context.Context, c Collection, all []arrival) error {
-	items, err := im.o.Items(ctx, im.files, c)
-	if err != nil {
-		return err
-	}
-	here := make(map[string]string, len(items)) // paths by UID
-	for _, it := range items {
-		here[it.uid()] = it.Path
+	here := im.here[c.Path]
+	if here == nil {
+		items, err := im.o.Items(ctx, im.files, c)
+		if err != nil {
+			return err
+		}
+		here = make(map[string]string, len(items))
+		for _, it := range items {
+			here[it.uid()] = it.Path
+		}
+		im.here[c.Path] = here
 	}
 	if !slices.Contains(im.result.Titles, c.Title) {
 		im.result.Titles = append(im.result.Titles, c.Title)

@@ -1,6 +1,8 @@
 package organizer
 
 import (
+	"redhen/appliance/budget"
+
 	"context"
 	"errors"
 	"io"
@@ -102,6 +104,9 @@ func load(ctx context.Context, files *space.FS, path string) ([]byte, space.Info
 	defer f.Close()
 	if f.Info().Size > MaxItem {
 		return nil, f.Info(), nil
+	}
+	if err := budget.Reserve(ctx, budget.ForText(f.Info().Size)); err != nil {
+		return nil, f.Info(), err
 	}
 	file := make([]byte, f.Info().Size)
 	_, err = io.ReadFull(f, file)

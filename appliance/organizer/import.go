@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -51,24 +50,22 @@ type Unread struct {
 // the bytes, not by a name. To import a file twice makes no doubles. A file with nothing to take is
 // refused with a Cause. With an error of package space the result tells what had come until then.
 func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, into Into) (Result, error) {
-	file, err := io.ReadAll(io.LimitReader(r, MaxImport+1))
+	file, err := o.spool(r)
 	if err != nil {
-		return Result{}, fmt.Errorf("%w: %w", space.ErrCut, err)
+		return Result{}, err
 	}
-	if len(file) > MaxImport {
-		return Result{}, TooLarge
-	}
+	defer file.Close()
 	select {
 	case o.importing <- struct{}{}:
 		defer func() { <-o.importing }()
 	case <-ctx.Done():
 		return Result{}, ctx.Err()
 	}
-	im := &importer{o: o, files: files, into: into}
-	if isZip(file) {
+	im := &importer{o: o, files: files, into: into, here: map[string]map[string]string{}}
+	if isZip(file.head()) {
 		err = im.zip(ctx, file)
 	} else {
-		err = im.plain(ctx, file)
+		err = im.plain(ctx, file, false)
 	}
 	if err == nil && im.result.Events+im.result.Cards+im.result.Failed == 0 {
 		err = Empty
@@ -81,29 +78,45 @@ type importer struct {
 	o     *Organizer
 	files *space.FS
 	into  Into
+	// here has the paths of what a collection had before the current file, by its path and their UIDs.
+	here map[string]map[string]string
 
 	mu     sync.Mutex // guards result while entries are written
 	result Result
 }
 
-func (im *importer) plain(ctx context.Context, file []byte) error {
-	e, err := readExport(file)
-	if err != nil {
-		return err
+// plain imports a file that is no zip, one batch at a time.
+func (im *importer) plain(ctx context.Context, file *spooled, byTitle bool) error {
+	clear(im.here)
+	for e, err := range im.o.batches(ctx, file) {
+		switch {
+		case err != nil:
+			return err
+		case e.oversized != nil:
+			im.leaveOut(*e.oversized, TooLarge)
+		default:
+			if err := im.take(ctx, e, byTitle); err != nil {
+				return err
+			}
+		}
 	}
-	return im.take(ctx, e, false)
+	return nil
 }
 
-func (im *importer) zip(ctx context.Context, file []byte) error {
+func (im *importer) zip(ctx context.Context, file *spooled) error {
 	all, err := exportsIn(file)
 	if err != nil {
 		return err
 	}
 	for _, f := range all {
-		e, err := unpack(f)
+		member, err := im.o.unpack(f)
+		if err == nil {
+			err = im.plain(ctx, member, true)
+			member.Close()
+		}
 		if cause, ok := errors.AsType[Cause](err); ok {
 			im.leaveOut(strings.ToValidUTF8(path.Base(f.Name), "\ufffd"), cause)
-		} else if err := im.take(ctx, e, true); err != nil {
+		} else if err != nil {
 			return err
 		}
 	}

@@ -112,7 +112,7 @@ func TestWhatCannotBeReadIsNamedAndTheRestComes(t *testing.T) {
 	file := strings.Replace(event("a", "No date"), "20260325T100000Z", "25.3.2026", 1) + "BEGIN:VCARD\nFN:Half\n" + event("b", "Fine") +
 		"BEGIN:VCARD\nFN:Large\nNOTE:" + strings.Repeat("x", organizer.MaxItem) + "\nEND:VCARD\n" + google[:strings.Index(google, "DESCRIPTION:Schl")]
 	r := d.bring(file)
-	equal(t, r.Unread, []organizer.Unread{{"No date", organizer.BadDate}, {"Reise nach Köln", organizer.CutShort}, {"Half", organizer.CutShort}, {"Large", organizer.TooLarge}})
+	equal(t, r.Unread, []organizer.Unread{{"No date", organizer.BadDate}, {"Half", organizer.CutShort}, {"Large", organizer.TooLarge}, {"Reise nach Köln", organizer.CutShort}})
 	equal(t, r.Came, 2)
 	equal(t, d.bring(strings.TrimSuffix(google, "END:VCALENDAR\r\n")).Unread, []organizer.Unread{{"", organizer.CutShort}})
 }

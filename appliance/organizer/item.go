@@ -1,6 +1,8 @@
 package organizer
 
 import (
+	"redhen/appliance/organizer/ical"
+
 	"context"
 	"errors"
 	"path"
@@ -18,6 +20,9 @@ import (
 
 // readers is how many files are read at once: the bytes may have to come from another house.
 const readers = 8
+
+// readingRoom is how many bytes those files have together. A larger one is read alone.
+const readingRoom = 512 << 10
 
 // Item is the file of an event, a to-do or a card.
 type Item struct {
@@ -44,11 +49,11 @@ func (it Item) Component() string {
 
 // Touches reports whether an event may take place from one moment up to another; dates are taken to be in loc.
 // In doubt it does: an app removes its own copy of what is not listed.
-func (it Item) Touches(from, to time.Time, loc *time.Location) bool {
+func (it Item) Touches(work *ical.Work, from, to time.Time, loc *time.Location) bool {
 	if it.gist == nil || it.gist.event == nil || !it.gist.event.Dated() {
 		return true
 	}
-	_, none := it.gist.event.Times(from, to, loc, 0)
+	_, none := work.Times(it.gist.event, from, to, loc, 0)
 	return !none
 }
 
@@ -82,7 +87,7 @@ func (o *Organizer) scan(ctx context.Context, files *space.FS, c Collection) ([]
 	}
 	infos = slices.DeleteFunc(infos, func(i space.Info) bool { return i.Dir || i.Size > MaxItem || !c.Holds(i.Name) })
 	all := make([]Item, len(infos))
-	room := semaphore.NewWeighted(MaxItem)
+	room := semaphore.NewWeighted(readingRoom)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readers)
 	for i, info := range infos {
@@ -91,10 +96,10 @@ func (o *Organizer) scan(ctx context.Context, files *space.FS, c Collection) ([]
 			continue
 		}
 		g.Go(func() (err error) {
-			if err := room.Acquire(ctx, info.Size); err != nil {
+			if err := room.Acquire(ctx, min(info.Size, readingRoom)); err != nil {
 				return err
 			}
-			defer room.Release(info.Size)
+			defer room.Release(min(info.Size, readingRoom))
 			all[i], _, err = o.read(ctx, files, c.Kind, info.Path)
 			if err != nil { // one that was removed in this moment is still listed: as of a moment ago
 				all[i] = Item{Info: info}

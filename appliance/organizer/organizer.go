@@ -7,12 +7,16 @@
 //
 // Other doors can put anything into these folders. What an app could not have put there (another ending,
 // a folder, a whole export, a damaged file) stays as it is and is not shown. Of files with one UID the newest
-// is shown; where the others are there because two houses were apart, they go into its history.
+// is shown; where the others are there because two houses changed it at once, they are merged field by field.
 //
 // Errors are those of package space, or a [Cause].
 package organizer
 
 import (
+	"context"
+
+	"redhen/provision/ident"
+
 	"golang.org/x/sync/singleflight"
 
 	"redhen/appliance/organizer/cache"
@@ -28,12 +32,17 @@ const (
 // Organizer reads and writes the calendars and address books of all people at one box, and remembers
 // what it has read. It may be used from many goroutines.
 type Organizer struct {
+	// TempDir is where files lie while they are imported; empty means the system's folder for that.
+	TempDir string
+	// OnConflict, unless nil, is told the title of an item of which a conflict copy was made.
+	OnConflict func(ctx context.Context, who ident.AccountID, title string)
+
 	zones     ical.Zones
 	gists     *cache.Cache[version, *gist]
 	listings  *cache.Cache[listingKey, *listing]
 	recent    recentUIDs
 	tidying   singleflight.Group
-	importing chan struct{} // full while an import runs: it holds its file in memory
+	importing chan struct{} // full while an import runs
 }
 
 // New returns the organizer of a box.

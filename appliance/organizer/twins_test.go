@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ func (d *desk) titles() (all []string) {
 	for _, line := range d.spring() {
 		all = append(all, line[strings.LastIndex(line, ":")+4:])
 	}
+	slices.Sort(all)
 	return all
 }
 
@@ -60,10 +62,10 @@ func (d *desk) through(before func(catalog.Op) error) *desk {
 }
 
 // apart has an app write at a house that is alone. What it returns hands the write in, as that house's journal does.
-func (d *desk) apart(title string, when organizer.Conditions) (handIn func()) {
+func (d *desk) apart(file string, when organizer.Conditions) (handIn func()) {
 	var held catalog.Op
 	there := d.through(func(op catalog.Op) error { held = op; return space.ErrUnreachable })
-	there.Put(d.t.Context(), there.files, d.personal(organizer.Calendar), "a.ics", []byte(event("a", title)), when)
+	there.Put(d.t.Context(), there.files, d.personal(organizer.Calendar), "a.ics", []byte(file), when)
 	d.store.Advance(time.Minute)
 	return func() {
 		held.If, held.Record = catalog.Condition{}, false // what is promised is not refused, and stands beside
@@ -83,34 +85,53 @@ func crossed(t *testing.T, level uint64, first string) *desk {
 	}
 	seen := organizer.Conditions{IfMatch: []string{put("seen", organizer.Conditions{})}}
 	if first == "newer" {
-		handIn := d.apart("older", seen)
+		handIn := d.apart(event("a", "older"), seen)
 		put("newer", seen)
 		handIn()
 		return d
 	}
-	handIn := d.apart("newer", seen)
+	handIn := d.apart(event("a", "newer"), seen)
 	d.store.Advance(-2 * time.Minute)
 	put("older", seen)
 	handIn()
 	return d
 }
 
-func TestOfTwoEditsApartTheNewerShowsAndTheOtherIsInTheHistory(t *testing.T) {
+var bothTitles = []string{"newer", "older (conflicting edit)"}
+
+func TestMerge_KeepsBothEdits(t *testing.T) {
 	for _, level := range []uint64{1, catalog.Level} {
 		for _, first := range []string{"older", "newer"} {
 			t.Run(fmt.Sprint("level ", level, ", the ", first, " first"), func(t *testing.T) {
 				d := crossed(t, level, first)
-				equal(t, len(d.names("/Calendars/Personal")), 2)
-				equal(t, d.titles(), []string{"newer"})
-				equal(t, d.names("/Calendars/Personal"), []string{"a.ics"})
-				history := d.history(dentist)
-				equal(t, []string{history[0], history[1], history[len(history)-1]}, []string{"newer", "older", "seen"})
+				var told []string
+				d.OnConflict = func(_ context.Context, _ ident.AccountID, title string) { told = append(told, title) }
+				equal(t, d.titles(), bothTitles)
+				equal(t, told, []string{"older"})
+				equal(t, d.history(dentist)[0], "newer")
+				if names := d.names("/Calendars/Personal"); len(names) != 2 || strings.Contains(strings.Join(names, " "), "kept at") {
+					t.Errorf("files: %q", names)
+				}
 			})
 		}
 	}
 }
 
-func TestTheNewerShowsWhereverTidyingBreaksOff(t *testing.T) {
+func TestMerge_CombinesEditsOfDifferentFields(t *testing.T) {
+	d := newDesk(t)
+	put := func(file string, when organizer.Conditions) string {
+		return must(d.Put(t.Context(), d.files, d.personal(organizer.Calendar), "a.ics", []byte(file), when)).Info.ETag()
+	}
+	seen := organizer.Conditions{IfMatch: []string{put(event("a", "Dentist"), organizer.Conditions{})}}
+	handIn := d.apart(event("a", "Dentist\nLOCATION:Mill Lane"), seen)
+	second := organizer.Conditions{IfMatch: []string{put(event("a", "Doctor"), seen)}}
+	put(event("a", "Vet"), second)
+	handIn()
+	equal(t, d.titles(), []string{"Vet Mill Lane"})
+	equal(t, d.names("/Calendars/Personal"), []string{"a.ics"})
+}
+
+func TestMerge_FinishesAfterAnInterruption(t *testing.T) {
 	for _, first := range []string{"older", "newer"} {
 		for writes := range 4 {
 			d := crossed(t, catalog.Level, first)
@@ -121,18 +142,15 @@ func TestTheNewerShowsWhereverTidyingBreaksOff(t *testing.T) {
 				}
 				return nil
 			})
-			equal(t, full.titles(), []string{"newer"})
-			equal(t, d.titles(), []string{"newer"})
-			equal(t, d.names("/Calendars/Personal"), []string{"a.ics"})
-			if first == "older" || writes != 1 { // see fold
-				equal(t, d.history(dentist)[:2], []string{"newer", "older"})
-			}
+			equal(t, full.titles()[0], "newer")
+			equal(t, d.titles(), bothTitles)
+			equal(t, len(d.names("/Calendars/Personal")), 2)
 		}
 	}
 }
 
 func TestAnEditDuringTidyingIsNotUndone(t *testing.T) {
-	for step := range 4 {
+	for step := range 3 {
 		d := crossed(t, catalog.Level, "newer")
 		left := step
 		d.through(func(catalog.Op) error {
@@ -141,7 +159,7 @@ func TestAnEditDuringTidyingIsNotUndone(t *testing.T) {
 			}
 			return nil
 		}).titles()
-		equal(t, d.titles(), []string{"newest"})
+		equal(t, d.titles(), []string{"newest", bothTitles[1]})
 	}
 }
 

@@ -1,6 +1,14 @@
 package organizer
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+
+	"redhen/appliance/space"
+
 	"archive/zip"
 	"bytes"
 	"io"
@@ -15,19 +23,21 @@ import (
 // MaxImport is the most bytes of a file that is imported, and of each file in a zip.
 const MaxImport = 64 << 20
 
-// The most lines of such a file, and the most bytes of all files of a zip.
 const (
-	maxImportLines = 1_500_000
-	maxUnpacked    = 1 << 30
+	maxUnpacked  = 1 << 30 // bytes of all files of a zip
+	maxDirectory = 4 << 20 // bytes of a zip's list of files
 )
 
-// An export is what a file has: its VCALENDARs and its VCARDs.
-type export struct{ calendars, cards []*vtext.Part }
+// An export is what a file has, or one batch of a large one: its VCALENDARs and its VCARDs.
+type export struct {
+	calendars, cards []*vtext.Part
+	oversized        *string // the title of an entry that is too large, in the place of those
+}
 
-// readExport reads a file that is no zip; its error is a Cause.
+// readExport reads a small file that is no zip; its error is a Cause.
 func readExport(file []byte) (e export, err error) {
-	parts, err := vtext.Read(file, maxImportLines)
-	if err != nil || len(file) > MaxImport {
+	parts, err := vtext.Read(file, maxBatchLines)
+	if err != nil {
 		return e, TooLarge
 	}
 	loose := &vtext.Part{Name: "VCALENDAR"} // for events that were copied out of theirs
@@ -74,8 +84,13 @@ func isZip(file []byte) bool {
 }
 
 // exportsIn returns the calendars and cards of a zip, by their endings; its error is a Cause.
-func exportsIn(file []byte) ([]*zip.File, error) {
-	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
+func exportsIn(file *spooled) ([]*zip.File, error) {
+	metered := &meteredReader{file, maxDirectory}
+	z, err := zip.NewReader(metered, file.size)
+	if metered.left < 0 {
+		return nil, TooLarge
+	}
+	metered.left = math.MaxInt
 	if z == nil || unless(err, zip.ErrInsecurePath) != nil {
 		return nil, Damaged
 	}
@@ -99,19 +114,70 @@ func exportsIn(file []byte) ([]*zip.File, error) {
 	return all, nil
 }
 
-// unpack reads one file of a zip; its error is a Cause.
-func unpack(f *zip.File) (export, error) {
+// meteredReader fails once so many bytes were read.
+type meteredReader struct {
+	io.ReaderAt
+	left int
+}
+
+func (m *meteredReader) ReadAt(b []byte, at int64) (int, error) {
+	if m.left -= len(b); m.left < 0 {
+		return 0, TooLarge
+	}
+	return m.ReaderAt.ReadAt(b, at)
+}
+
+// unpack spools one file of a zip.
+func (o *Organizer) unpack(f *zip.File) (*spooled, error) {
 	if f.UncompressedSize64 > MaxImport { // package zip gives no more than is announced
-		return export{}, TooLarge
+		return nil, TooLarge
 	}
 	r, err := f.Open()
 	if err != nil {
-		return export{}, Damaged
+		return nil, Damaged
 	}
 	defer r.Close()
-	file, err := io.ReadAll(r)
-	if err != nil {
-		return export{}, Damaged
+	file, err := o.spool(r)
+	if errors.Is(err, space.ErrCut) {
+		return nil, Damaged
 	}
-	return readExport(file)
+	return file, err
+}
+
+// spooled is a file that is being imported. It lies on disk without a name.
+type spooled struct {
+	*os.File
+	size int64
+}
+
+// spool copies up to MaxImport bytes to disk. Its errors are TooLarge, space.ErrCut and space.ErrFull.
+func (o *Organizer) spool(r io.Reader) (*spooled, error) {
+	f, err := os.CreateTemp(o.TempDir, "import-*")
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", space.ErrFull, err)
+	}
+	err = os.Remove(f.Name())
+	var size int64
+	if err == nil {
+		size, err = io.Copy(struct{ io.Writer }{f}, io.LimitReader(r, MaxImport+1))
+	}
+	switch failed, onDisk := errors.AsType[*fs.PathError](err); {
+	case onDisk && failed.Path == f.Name():
+		err = fmt.Errorf("%w: %w", space.ErrFull, err)
+	case err != nil:
+		err = fmt.Errorf("%w: %w", space.ErrCut, err)
+	case size > MaxImport:
+		err = TooLarge
+	default:
+		return &spooled{f, size}, nil
+	}
+	f.Close()
+	return nil, err
+}
+
+// head returns the first bytes.
+func (s *spooled) head() []byte {
+	b := make([]byte, 4<<10)
+	n, _ := s.ReadAt(b, 0) // a later read meets the same error
+	return b[:n]
 }

@@ -24,8 +24,12 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	if err := o.mayPut(ctx, files, c, name, g.uid, when); err != nil {
 		return space.Answer{}, err
 	}
-	a, err := files.Put(ctx, space.Join(c.Path, name), bytes.NewReader(file), space.PutOptions{
-		WriteOptions: space.WriteOptions{IfMatch: when.IfMatch}, IfNoneMatch: when.IfNoneMatch, Size: int64(len(file)), Exact: true, Record: true})
+	// It is no record: a concurrent edit must stand beside it, and the history must keep their ancestor.
+	opt := space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: when.IfMatch}, IfNoneMatch: when.IfNoneMatch, Size: int64(len(file)), Exact: true}
+	if before, err := files.Stat(ctx, space.Join(c.Path, name)); err == nil {
+		opt.Props = propsAfter(before)
+	}
+	a, err := files.Put(ctx, space.Join(c.Path, name), bytes.NewReader(file), opt)
 	if err != nil {
 		return a, err
 	}

@@ -45,12 +45,11 @@ func (p *Partings) Out() *Out {
 	if !self.Status.ShutOut() {
 		return nil
 	}
-	out := &Out{Circle: r.Name(), Stolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until)}
+	out := &Out{Circle: r.Name(), Stolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until), Own: self.OwnChoice}
 	out.Others, out.With = placesOf(r, r.Members()), placesOf(r, circle.Companions(r, p.self))
 	_ = p.look(func(v directory.View) error { // it is said without names then
 		for _, c := range v.Changes(self.Rev-1, 1) {
-			body, _ := c.PartBody()
-			out.Own, out.By = body.Own, signers(v, c)
+			out.By = signers(v, c)
 		}
 		return nil
 	})

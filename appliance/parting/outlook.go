@@ -196,7 +196,7 @@ func (p *Partings) find(names []string) (boxes []ident.BoxID, _ error) {
 func outlookOf(v directory.View, body roster.PartBody) Outlook {
 	r, o := v.Roster(), Outlook{body: body, Own: body.Own}
 	var signed roster.Change
-	for _, p := range v.Petitions() {
+	for _, p := range v.Requests() {
 		if b, err := p.Change.PartBody(); err == nil && b.Own == body.Own && slices.Equal(b.Boxes, body.Boxes) {
 			o.body, o.petition, signed = b, p.ID(), p.Change
 		}
@@ -227,7 +227,7 @@ func outlookOf(v directory.View, body roster.PartBody) Outlook {
 // Waiting returns the partings that somebody has signed, without what they mean for files.
 func (p *Partings) Waiting() (list []Outlook) {
 	_ = p.look(func(v directory.View) error { // without a circle there are none
-		for _, pet := range v.Petitions() {
+		for _, pet := range v.Requests() {
 			if body, err := pet.Change.PartBody(); err == nil {
 				list = append(list, outlookOf(v, body))
 			}

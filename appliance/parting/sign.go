@@ -46,7 +46,7 @@ func (p *Partings) Sign(ctx context.Context, boxes []string, keeper, password st
 	if _, _, err := p.cfg.Circle.Newest().Gather(change); errors.Is(err, roster.ErrSignature) {
 		return w, circle.ErrNotKeeper
 	}
-	out, err := p.command(ctx, directory.Command{Petition: &directory.SignPetition{Change: change}})
+	out, err := directory.Sign(change, key, p.look, func(c directory.Command) (directory.Outcome, error) { return p.command(ctx, c) })
 	if err != nil {
 		return w, err
 	}
@@ -77,7 +77,11 @@ func (p *Partings) Withdraw(ctx context.Context, boxes []string, keeper ident.Ac
 	if !o.HasWordOf(keeper) {
 		return refuse("part.no.not-signed")
 	}
-	_, err = p.command(ctx, directory.Command{DropPetition: &directory.DropPetition{ID: o.petition, Account: keeper}})
+	for err == nil && o.HasWordOf(keeper) { // simultaneous signatures may have opened several petitions
+		if _, err = p.command(ctx, directory.Command{DropPetition: &directory.DropPetition{ID: o.petition, Account: keeper}}); err == nil {
+			o, err = p.Outlook(ctx, boxes, keeper)
+		}
+	}
 	return err
 }
 

@@ -1,6 +1,8 @@
 package photos
 
 import (
+	"redhen/appliance/budget"
+
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -84,6 +86,18 @@ func (l *Library) Print(ctx context.Context, fs *space.FS, path string) (jpeg []
 	}
 	jpeg, err = l.obtain(ctx, j, share.MakeNow)
 	return jpeg, err == nil, err
+}
+
+// FinalPrint is Print for visitors. It never returns the tiny picture, which may show what was
+// cropped or painted over.
+func (l *Library) FinalPrint(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
+	c, done := l.use(fs)
+	defer done()
+	j, err := jobOf(ctx, c, fs, path)
+	if err != nil {
+		return nil, err
+	}
+	return l.obtain(ctx, j, share.MakeNow)
 }
 
 // kept returns the print that this box has, or nil.
@@ -271,6 +285,9 @@ func (l *Library) Offer(ctx context.Context, fs *space.FS, path string, jpeg io.
 	}
 	if info, err := fs.Stat(ctx, path); err != nil || !fs.MayChange(info.Author) {
 		return cmp.Or(err, space.ErrReadOnly)
+	}
+	if err := budget.Reserve(ctx, 2*maxOffer); err != nil {
+		return err
 	}
 	drawn, err := io.ReadAll(io.LimitReader(jpeg, maxOffer+1))
 	if err != nil {

@@ -1,6 +1,8 @@
 package space
 
 import (
+	"redhen/appliance/budget"
+
 	"context"
 	"errors"
 	"fmt"
@@ -167,6 +169,7 @@ func troubles() []trouble {
 		{ErrBehind, http.StatusServiceUnavailable, "behind"},
 		{ErrUnsettled, http.StatusServiceUnavailable, "unsettled"},
 		{ErrParts, http.StatusConflict, "parts"},
+		{budget.ErrSpent, http.StatusServiceUnavailable, "memory"},
 		{ErrBusy, http.StatusServiceUnavailable, "busy"},
 		{ErrRotten, http.StatusServiceUnavailable, "rotten"},
 		{ErrOwed, http.StatusServiceUnavailable, "owed"},

@@ -100,7 +100,11 @@ func (b *Brief) tell(w *words.Words, r Report) {
 		known = w.Say("brief.here", "place", b.Place)
 	}
 	b.Known = words.Capital(known)
-	b.Lost = w.Say("brief.lost", "house", b.House) + b.doubt(w)
+	b.Lost = w.Say("brief.lost", "house", b.House)
+	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.Known }) { // no majority vouches for the rest
+		b.Lost = r.Gap(w)
+	}
+	b.Lost += b.doubt(w)
 }
 
 // doubt is a sentence about what no other house in reach has, empty where all is elsewhere.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/words"
@@ -82,10 +83,12 @@ type Kept struct {
 	Ending  bool
 	// Waking: this box has just started, there are others, and it heard none.
 	Waking bool
-	// New counts the changes that are in one house only, since NewSince.
-	New      int
-	NewSince time.Time
-	Full     bool // nothing can be added at this house
+	// Unsent counts the acknowledged changes that only one house has.
+	Unsent int
+	// Unconfirmed is set when no leader has compared the copies lately, so that a house that
+	// answers may lack what the others acknowledged.
+	Unconfirmed bool
+	Full        bool // nothing can be added at this house
 	// Lone: the circle has no other house. Keeper: whoever reads this keeps a box, and can invite one.
 	Lone, Keeper bool
 }
@@ -107,15 +110,18 @@ type Keeping struct {
 
 // The bounds of the calm line.
 const (
-	countsFor = 24 * time.Hour     // after a house had everything last
-	lostAfter = 7 * 24 * time.Hour // a house that is away counts as gone
-	newLong   = time.Hour          // what is in one house only is told in the line itself
-	newBrief  = time.Minute        // and beside it
-	awayBrief = 5 * time.Minute    // a shorter silence is nobody's business
+	// countsFor is how long a house that answers still counts after it last had everything. It
+	// covers writes in flight. With recordEvery it stays below the 30 s that the manual promises.
+	countsFor = 10 * time.Second
+	askAfter  = 24 * time.Hour     // people are asked to look after an offline house
+	lostAfter = 7 * 24 * time.Hour // an offline house counts as gone
+	awayBrief = 5 * time.Minute    // a shorter silence is in the line, but is not shown as a fault
 )
 
+// counts reports whether the house answers and holds everything that was acknowledged.
 func (h Keeping) counts(now time.Time) bool {
-	return !h.Gone && !h.Had.IsZero() && now.Sub(h.Had) < countsFor
+	// mutant: an offline house counts as a backup
+	return !h.Gone && h.Away.IsZero() && !h.Had.IsZero() && now.Sub(h.Had).Abs() < countsFor
 }
 
 // dead: what it had will hardly come back.
@@ -129,7 +135,7 @@ type sorted struct {
 	had     []Keeping // had everything once, and count no more
 	dead    int       // of those
 	growing []Keeping // in reach, with a part
-	away    []Keeping // out of reach, whether they count or not
+	away    []Keeping // offline
 }
 
 func (k Kept) sort() (s sorted) {
@@ -161,7 +167,11 @@ func (k Kept) Calm(w *words.Words, all string) Calm {
 	if k.Full && (c.Egg == WholeEgg || c.Egg == DashedEgg && c.Note == "") {
 		c.Note, c.Do = w.Say("calm.full"), DoMakeRoom
 	}
-	return k.noRoom(w, c)
+	c = k.noRoom(w, c)
+	if k.Unsent > 0 && c.Egg == DashedEgg && c.houses < 2 && !k.Lone && !k.Crowded {
+		c.Note = strings.TrimSpace(c.Note + " " + w.Say("calm.unsent", "n", k.Unsent))
+	}
+	return c
 }
 
 // row is the first that fits.
@@ -213,39 +223,46 @@ func (k Kept) row(w *words.Words, all string) Calm {
 			c.Note, c.Do = w.Say("calm.last.ask"), DoNothing
 		}
 		return c
-	case n == 1 && len(s.had) > 0 && k.Wanted > 1 && len(s.away) > 0:
-		return line(DashedEgg, "calm.now").with(k.away(w, s.away))
+	case n == 1 && len(s.had) > 0 && len(s.away) > 0 && len(s.growing) == 0:
+		return line(DashedEgg, "calm.now", "where", where(w, s.whole[0])).with(k.offlineNote(w, s))
+	case k.Unconfirmed:
+		return line(DashedEgg, "calm.unknown").with(k.offlineNote(w, s))
 	case n == 1 && len(s.growing) > 0:
-		return line(DashedEgg, "calm.growing", "where", where(w, s.whole[0]), "house", s.growing[0].House).with(k.growing(w, s))
+		return line(DashedEgg, "calm.growing", "where", where(w, s.whole[0]), "house", s.growing[0].House).with(strings.TrimSpace(k.growing(w, s) + " " + k.offlineNote(w, s)))
 	case n == 1 && len(s.away) > 0: // it went away before it had everything
-		return line(DashedEgg, "calm.growing", "where", where(w, s.whole[0]), "house", s.away[0].House).with(k.away(w, s.away))
+		return line(DashedEgg, "calm.growing", "where", where(w, s.whole[0]), "house", s.away[0].House).with(k.offlineNote(w, s))
 	case n == 1 && len(k.Houses) == 1 && k.Lone && k.Keeper && k.Wanted > 1:
 		c := line(DashedEgg, "calm.alone", "where", where(w, s.whole[0]))
 		c.Do = DoInvite
 		return c
 	case n == 1:
 		return line(DashedEgg, "calm.one", "where", where(w, s.whole[0]))
-	case n > 1 && k.newFor() >= newLong:
-		return line(DashedEgg, "calm.new", "n", k.New, "houses", w.Count(n, "house")).with(w.Say("calm.rest"))
+	case n > 1 && k.Unsent > 0:
+		return line(DashedEgg, "calm.new", "n", k.Unsent, "houses", w.Count(n, "house")).with(k.offlineNote(w, s))
 	case n > 1:
 		return line(WholeEgg, "calm.safe", "n", n).with(k.beside(w, s))
+	case len(s.growing) > 1 && len(s.had) > 0:
+		return line(DashedEgg, "calm.copying").with(k.offlineNote(w, s))
 	}
-	return line(DashedEgg, "calm.unknown")
+	return line(DashedEgg, "calm.unknown").with(k.offlineNote(w, s))
+}
+
+// offlineNote names the houses that are offline, if there are any.
+func (k Kept) offlineNote(w *words.Words, s sorted) string {
+	note := k.away(w, s.away)
+	if long, _ := split(s.away, func(h Keeping) bool { return k.Now.Sub(h.Away) >= askAfter }); len(long) > 0 {
+		note += " " + w.Say("calm.away.ask", "n", len(long))
+	}
+	return note
 }
 
 // beside is the small note beside a whole egg; most of the time there is none.
 func (k Kept) beside(w *words.Words, s sorted) string {
-	long, brief := split(s.away, func(h Keeping) bool { return k.Now.Sub(h.Away) >= countsFor })
-	brief, _ = split(brief, func(h Keeping) bool { return k.Now.Sub(h.Away) >= awayBrief })
 	switch {
 	case k.goingNote(w) != "":
-		return k.goingNote(w)
-	case k.newFor() >= newBrief:
-		return w.Say("calm.coming", "n", k.New)
-	case len(long) > 0:
-		return k.away(w, long) + " " + w.Say("calm.away.ask", "n", len(long))
-	case len(brief) > 0:
-		return k.away(w, brief)
+		return strings.TrimSpace(k.goingNote(w) + " " + k.offlineNote(w, s))
+	case len(s.away) > 0:
+		return k.offlineNote(w, s)
 	case len(s.whole) == 2 && k.Wanted > 2 && len(s.growing) > 0:
 		return w.Say("calm.third")
 	case len(s.whole) < k.Wanted && len(s.growing) > 0:
@@ -259,13 +276,6 @@ func (c Calm) with(note string) Calm {
 	return c
 }
 
-func (k Kept) newFor() time.Duration {
-	if k.New == 0 || k.NewSince.IsZero() {
-		return 0
-	}
-	return k.Now.Sub(k.NewSince)
-}
-
 // lastKnown are the houses that had everything when this box heard of others last.
 func (k Kept) lastKnown() (list []Keeping) {
 	heard := time.Time{}
@@ -275,7 +285,7 @@ func (k Kept) lastKnown() (list []Keeping) {
 		}
 	}
 	for _, h := range k.Houses {
-		if h.counts(heard) {
+		if !h.Gone && !h.Had.IsZero() && heard.Sub(h.Had) < countsFor {
 			list = append(list, h)
 		}
 	}

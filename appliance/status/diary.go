@@ -95,7 +95,7 @@ func toldOnce(rows []directory.Entry) (list []directory.Entry) {
 func inFull(v directory.View, e directory.Entry) directory.Entry {
 	var people []string
 	switch e.What {
-	case "account-added", "password-reset", "passkey-added":
+	case "account-added", "password-reset", "passkey-added", "app-password-revoked", "review-needed":
 		people = []string{"name"}
 	case whatGoesOn:
 		people = []string{"space"}
@@ -104,7 +104,7 @@ func inFull(v directory.View, e directory.Entry) directory.Entry {
 			e.About = maps.Clone(e.About)
 			e.About["space"] = owner.Name
 		}
-	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped":
+	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped", "review-kept", "review-revoked":
 		people = []string{"keeper", "name"}
 	}
 	for _, who := range people {
@@ -165,6 +165,10 @@ func diaryPairs(w *words.Words, e directory.Entry, now time.Time) (pairs []any) 
 	since := number(a["since"], at)
 	for k, v := range a {
 		switch k {
+		case "kind":
+			if key := "credential." + v; w.Has(key) {
+				pairs = append(pairs, "credential", w.Say(key, "name", a["name"]))
+			}
 		case "since", "houses", "bytes", "bad", "lists", "left", "pause":
 		default:
 			pairs = append(pairs, k, v)

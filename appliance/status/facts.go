@@ -60,6 +60,8 @@ type Facts struct {
 	Wifi        Wifi
 	// Public is the name by which the circle is opened from everywhere, nil when it has none.
 	Public *PublicName
+	// SecretsExposed is set while a box that is out still knows the circle's secret or certificate keys.
+	SecretsExposed bool
 	// Out says that this box has parted, or was called stolen; nil: it is in the circle.
 	Out *Out
 	// Outcast says that this box was given up by the others, nil when it was not.
@@ -131,6 +133,8 @@ type BoxFacts struct {
 	Elsewhere []ident.BoxID
 	Refuses   []ident.AccountID // whose files its keeper does not keep
 	Leaving   bool
+	// CameAlong is set for a box that was named when this circle split from another.
+	CameAlong bool
 	// Notices are those for Refuses; none while no notice can run.
 	Notices map[ident.AccountID]directory.Refusal
 }
@@ -223,7 +227,7 @@ func ReadCircle(v directory.View) (Circle, error) {
 		c.Boxes = append(c.Boxes, BoxFacts{
 			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], Given: v.BoxSettings(b.ID).Given, Elsewhere: v.BoxSettings(b.ID).Elsewhere,
 			Reads: v.BoxSettings(b.ID).Reads, Behind: slices.Contains(old, b.ID), Refuses: v.BoxSettings(b.ID).Refuses, Leaving: v.BoxSettings(b.ID).Leaving,
-			Notices: v.Notices(b.ID),
+			Notices: v.Notices(b.ID), CameAlong: slices.ContainsFunc(v.Partings(), func(p directory.Parting) bool { return p.Went && p.Rev == b.Rev }),
 		})
 	}
 	for _, s := range v.Spaces() {
@@ -233,7 +237,7 @@ func ReadCircle(v directory.View) (Circle, error) {
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}
-	for _, p := range v.Petitions() {
+	for _, p := range v.Requests() {
 		if one, ok := readPetition(v, p, names); ok {
 			c.Petitions = append(c.Petitions, one)
 		}

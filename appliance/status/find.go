@@ -102,9 +102,19 @@ func findAway(s *scene) (list []finding) {
 		}
 		f := about("house", h.Name, "since", since, "keepers", help)
 		f.since = h.Reached.Since
+		if slices.ContainsFunc(h.Boxes, s.hasNotFollowed) {
+			f.variant = "split"
+		}
 		list = append(list, f)
 	}
 	return list
+}
+
+// hasNotFollowed reports whether a box was to come along after a split, and has not been seen in the new circle.
+func (s *scene) hasNotFollowed(b Box) bool {
+	return s.tally.boxes[b.ID].CameAlong && slices.ContainsFunc(s.tally.members(ident.CircleShard), func(m raftnode.MemberStatus) bool {
+		return m.Box == b.ID && s.Past.copies[copyKey{ident.CircleShard, m.Replica}].Had == 0
+	})
 }
 
 func findOneHouse(s *scene) []finding {
@@ -274,17 +284,19 @@ func findPetitions(s *scene) (list []finding) {
 	return list
 }
 
-// stolenTold is for how long a stolen box is spoken of.
-const stolenTold = 30 * 24 * time.Hour
+// StolenTold is for how long pages mention a stolen box.
+const StolenTold = 30 * 24 * time.Hour
 
 // findStolen says of a stolen box what whoever has it can do, and what is left to do.
 func findStolen(s *scene) (list []finding) {
 	for _, t := range s.Circle.Stolen {
-		if s.Now.Sub(t.Since) >= stolenTold {
+		if s.Now.Sub(t.Since) >= StolenTold {
 			continue
 		}
 		f := about("place", s.Words.Place(t.Box, t.House), "since", s.Words.ShortDate(t.Since.In(s.Now.Location())))
-		f.since = t.Since
+		if f.since = t.Since; s.SecretsExposed {
+			f.variant = "pending"
+		}
 		list = append(list, f)
 	}
 	return list

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/kind"
@@ -33,9 +34,11 @@ func (t *tally) kept(sp Space, houses []House, past Past) Kept {
 		}
 	}
 	k.Waking = !k.Lone && f.Now.Sub(f.Started) < settleIn && !slices.ContainsFunc(t.answers[f.Self].Boxes, func(b raftnode.BoxStatus) bool { return b.Last != 0 })
-	if since, ok := past.fresh[sp.ID]; ok {
-		lead, _ := t.leader(sp.ID)
-		k.NewSince, k.New = milli(since), sp.Waiting+lagging(lead)
+	for _, b := range f.Circle.Boxes {
+		k.Unsent += past.unsent[unsentKey{sp.ID, b.ID}]
+	}
+	if since, unled := past.unled[sp.ID]; unled && !k.Lone {
+		k.Unconfirmed = sp.Apart || f.Now.Sub(milli(since)).Abs() >= countsFor
 	}
 	if past.stuck[sp.ID].lost(f.Now) {
 		k.Lost = Some
@@ -59,7 +62,7 @@ func countUnled(houses []House, sp Space, k Kept) {
 		return
 	}
 	for i, house := range houses {
-		has := func(h Keeping) bool { return h.House == house.Name && h.Away.IsZero() && h.counts(k.Now) }
+		has := func(h Keeping) bool { return h.House == house.Name && h.counts(k.Now) }
 		if slices.ContainsFunc(k.Houses, has) {
 			houses[i].Spaces++
 		}
@@ -82,11 +85,17 @@ func (t *tally) members(id ident.ShardID) []raftnode.MemberStatus {
 // keeping tells how a house keeps a space, false when it has no copy.
 func (t *tally) keeping(id ident.ShardID, h HouseFacts, members []raftnode.MemberStatus, houses []House, past Past) (k Keeping, ok bool) {
 	k.House = h.Name
+	answers := false
 	for _, m := range members {
 		if t.houseOf[m.Box] != h.ID {
 			continue
 		}
 		ok = true
+		if r := t.reached[m.Box]; r.How != Away {
+			answers = true
+		} else if r.Since.After(k.Away) {
+			k.Away = r.Since
+		}
 		if had := milli(past.copies[copyKey{id, m.Replica}].Had); had.After(k.Had) && !t.provedShort(id, m.Box) {
 			k.Had = had
 		}
@@ -99,7 +108,10 @@ func (t *tally) keeping(id ident.ShardID, h HouseFacts, members []raftnode.Membe
 			continue
 		}
 		k.Here = house.Here
-		if house.Reached.How == Away {
+		switch {
+		case answers:
+			k.Away = time.Time{}
+		case house.Reached.How == Away || k.Away.IsZero(): // else another box of the house answers
 			k.Away = t.awaySince(house)
 		}
 	}
@@ -142,11 +154,15 @@ func (t *tally) filled(box ident.BoxID, past Past) (percent int, left time.Durat
 	return percent, left
 }
 
+// maxUnsentShown is how many names of files the line shows.
+const maxUnsentShown = 3
+
 // keptSpace is a Kept with what people call those whose files it is about.
 type keptSpace struct {
 	Kept
 	name, whose string
 	broken      []string // paths, for their owner alone
+	unsent      []string // names of the files that only this box has, for their owner alone
 }
 
 // Mine is the calm line about the files in the space of a name, for whoever they belong to.
@@ -164,6 +180,8 @@ func (r Report) Mine(w *words.Words, name string, keeper bool) Calm {
 			c := k.Calm(w, w.Say("calm.mine"))
 			if len(k.broken) > 0 {
 				c.Note = lookAt(w, k.broken)
+			} else if shown := min(len(k.unsent), maxUnsentShown); shown > 0 && !k.Lone {
+				c.Note = strings.TrimSpace(c.Note + " " + w.Say("calm.unsent.names", "names", w.Names(k.unsent[:shown], len(k.unsent)-shown)))
 			}
 			return c
 		}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,7 +20,8 @@ import (
 // nothing. It is never changed: see after.
 type Past struct {
 	copies map[copyKey]pastCopy
-	fresh  map[ident.ShardID]int64     // changes are in one house only since then, in milliseconds
+	unsent map[unsentKey]int           // acknowledged writes that only one box has; not stored
+	unled  map[ident.ShardID]int64     // since when no leader answers, in milliseconds; not stored
 	stuck  map[ident.ShardID]stuckness // not stored
 	growth map[ident.BoxID]growth      // not stored
 }
@@ -35,6 +37,14 @@ type pastCopy struct {
 	House ident.HouseID
 	Had   int64 // when it had everything last, in milliseconds
 	Still bool  // it had when somebody could tell last
+	// goal is the leader's applied index when the copy was last seen to trail it. It is not stored.
+	goal uint64
+}
+
+// unsentKey names the writes that one box accepted for one space.
+type unsentKey struct {
+	shard ident.ShardID
+	box   ident.BoxID
 }
 
 // stuckness is a space of which every house in reach lacks something, while nothing moves.
@@ -59,7 +69,7 @@ const missingAfter = 90 * time.Second
 
 // after is the past once f was seen. It is pure, and the same for facts seen twice.
 func (p Past) after(f Facts, t *tally) Past {
-	next := Past{map[copyKey]pastCopy{}, map[ident.ShardID]int64{}, map[ident.ShardID]stuckness{}, map[ident.BoxID]growth{}}
+	next := Past{map[copyKey]pastCopy{}, p.unsentAfter(f, t), map[ident.ShardID]int64{}, map[ident.ShardID]stuckness{}, map[ident.BoxID]growth{}}
 	old := map[ident.ShardID][]copyKey{}
 	for k := range p.copies {
 		old[k.Shard] = append(old[k.Shard], k)
@@ -73,12 +83,7 @@ func (p Past) after(f Facts, t *tally) Past {
 			next.see(f, t, lead)
 		} else {
 			next.carryOn(f, sp.ID)
-		}
-		if n := t.unsent(sp.ID) + lagging(lead); n > 0 {
-			next.fresh[sp.ID] = f.Now.UnixMilli()
-			if since, ok := p.fresh[sp.ID]; ok {
-				next.fresh[sp.ID] = min(since, f.Now.UnixMilli())
-			}
+			next.unled[sp.ID] = cmp.Or(p.unled[sp.ID], f.Now.UnixMilli())
 		}
 		s, ok := stuckNow(f, t, lead)
 		if !known {
@@ -110,8 +115,10 @@ func (p Past) see(f Facts, t *tally, lead raftnode.ShardStatus) {
 		switch was, had := p.copies[key]; {
 		case ok && m.Alive && m.Complete():
 			whole[house] = true
-			p.copies[key] = pastCopy{house, f.Now.UnixMilli(), true}
-		case had && m.Alive && m.Known:
+			p.copies[key] = pastCopy{House: house, Had: f.Now.UnixMilli(), Still: true}
+		case had && m.Alive && was.keepsUp(m, lead.Applied):
+			p.copies[key] = pastCopy{House: house, Had: f.Now.UnixMilli(), Still: true, goal: lead.Applied}
+		case had && m.Alive && m.Known && f.Now.Sub(milli(was.Had)).Abs() >= countsFor:
 			was.Still = false
 			p.copies[key] = was
 		}
@@ -126,6 +133,32 @@ func (p Past) see(f Facts, t *tally, lead raftnode.ShardStatus) {
 	}
 }
 
+// keepsUp reports whether a copy lacks only entries that are in flight: it has all bytes, and all
+// entries that the leader had at the previous look. Under steady writes no look finds it complete.
+func (c pastCopy) keepsUp(m raftnode.MemberStatus, applied uint64) bool {
+	return c.Still && m.Known && !m.Owes && applied >= c.goal+m.Behind
+}
+
+// unsentAfter counts the writes that each box acknowledged alone. A box that does not answer is
+// assumed to have what it reported last.
+func (p Past) unsentAfter(f Facts, t *tally) map[unsentKey]int {
+	next := map[unsentKey]int{}
+	for key, n := range p.unsent {
+		_, member := t.boxes[key.box]
+		if _, answers := t.answers[key.box]; member && !answers {
+			next[key] = n
+		}
+	}
+	for _, st := range f.Boxes {
+		for _, sh := range st.Shards {
+			if sh.Journaled > 0 {
+				next[unsentKey{sh.Shard, st.Box}] = sh.Journaled
+			}
+		}
+	}
+	return next
+}
+
 // carryOn notes, while nobody leads a space, which copies in reach are still as they were.
 func (p Past) carryOn(f Facts, shard ident.ShardID) {
 	for _, st := range f.Boxes {
@@ -137,29 +170,6 @@ func (p Past) carryOn(f Facts, shard ident.ShardID) {
 			}
 		}
 	}
-}
-
-// lagging counts the changes that only one house has though others are in reach; 1 where
-// only bytes are missing.
-func lagging(lead raftnode.ShardStatus) int {
-	least, others := 0, 0
-	for _, m := range lead.Members {
-		switch {
-		case !m.Alive:
-		case m.Box == lead.Leader && m.Complete():
-		case m.Complete():
-			return 0
-		default:
-			others++
-			if n := int(max(m.Behind, 1)); least == 0 || n < least {
-				least = n
-			}
-		}
-	}
-	if others == 0 {
-		return 0
-	}
-	return least
 }
 
 // stuckNow tells of a space of which every house in reach lacks bytes, one that has room among them.
@@ -196,7 +206,7 @@ func owesAny(st raftnode.Status) bool {
 // stored is the file of a Past.
 type stored struct {
 	Copies []storedCopy            `cbor:"1,keyasint"`
-	Fresh  map[ident.ShardID]int64 `cbor:"2,keyasint,omitempty"`
+	Fresh  map[ident.ShardID]int64 `cbor:"2,keyasint,omitempty"` // written by earlier releases, and ignored
 }
 
 type storedCopy struct {
@@ -222,15 +232,15 @@ func readPast(path string) (p Past, err error) {
 	if err != nil {
 		return p, fmt.Errorf("how copies were: %w", err)
 	}
-	p.copies, p.fresh = map[copyKey]pastCopy{}, s.Fresh
+	p.copies = map[copyKey]pastCopy{}
 	for _, c := range s.Copies {
-		p.copies[copyKey{c.Shard, c.Replica}] = pastCopy{c.House, c.Had, c.Still}
+		p.copies[copyKey{c.Shard, c.Replica}] = pastCopy{House: c.House, Had: c.Had, Still: c.Still}
 	}
 	return p, nil
 }
 
 func (p Past) write(path string) error {
-	s := stored{Fresh: p.fresh}
+	var s stored
 	for k, c := range p.copies {
 		s.Copies = append(s.Copies, storedCopy{k.Shard, k.Replica, c.House, c.Had, c.Still})
 	}

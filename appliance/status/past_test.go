@@ -23,9 +23,8 @@ func pass(p Past, f Facts, hours int) (Past, Facts) {
 	return p, f
 }
 
-// TestADayOfSilence: a house that had everything counts for a day; then the other is the last
-// one just now, and after a week an alarm.
-func TestADayOfSilence(t *testing.T) {
+// An offline house does not count. The line stays calm for a week, and then turns red.
+func TestCalm_OfflineHouseTurnsRedAfterAWeek(t *testing.T) {
 	_, f := pass(Past{}, whole(2), 1)
 	past, now := f.Past, f.Now
 	f = away(f, 2)
@@ -36,7 +35,7 @@ func TestADayOfSilence(t *testing.T) {
 	for _, step := range []struct {
 		hours int
 		want  Egg
-	}{{23, WholeEgg}, {2, DashedEgg}, {5 * 24, DashedEgg}, {2 * 24, RedEgg}} {
+	}{{1, DashedEgg}, {24, DashedEgg}, {5 * 24, DashedEgg}, {2 * 24, RedEgg}} {
 		if past, f = pass(past, f, step.hours); Build(f).Calm.Egg != step.want {
 			t.Errorf("after %v: %+v, want %s", f.Now.Sub(now), Build(f).Calm, step.want)
 		}
@@ -139,5 +138,53 @@ func TestTheHouseThatIsLeftKeepsItsEggs(t *testing.T) {
 	_, f = pass(f.Past, f, 1)
 	if h := Build(f).Houses; h[0].Spaces != 1 || h[1].Spaces != 0 {
 		t.Errorf("%d here and %d there, want 1 and 0", h[0].Spaces, h[1].Spaces)
+	}
+}
+
+// Under steady writes no look finds a follower complete. It counts as long as it keeps up.
+func TestCalm_CountsAFollowerOnlyWhileItKeepsUp(t *testing.T) {
+	past, f := pass(Past{}, whole(2), 1)
+	lead := &f.Boxes[0].Shards[1]
+	for _, step := range []struct {
+		applied, behind uint64
+		want            Verdict
+	}{{100, 2, Yes}, {200, 3, Yes}, {300, 1, Yes}, {400, 150, NotYet}, {400, 0, Yes}} {
+		lead.Applied, lead.Members[1].Behind = step.applied, step.behind
+		f.Now = f.Now.Add(recordEvery)
+		past = past.after(f, newTally(f))
+		f.Past = past
+		if r := Build(f); r.Safe != step.want {
+			t.Errorf("%d applied, %d behind: %q, want %q", step.applied, step.behind, r.Sentence, step.want)
+		}
+	}
+}
+
+// Writes that only one house has are named to their owner, and are remembered when it goes offline.
+func TestCalm_NamesWritesInOneHouse(t *testing.T) {
+	f := whole(3)
+	f.Boxes[0].Shards[1].Journaled, f.Boxes[0].Shards[1].Unsent = 1, []string{"tax.pdf"}
+	if r := Build(f); !strings.Contains(r.Mine(nil, "ada", false).Note, "tax.pdf") || strings.Contains(r.Sentence, "tax.pdf") {
+		t.Errorf("the owner reads %+v, and everybody %q", r.Mine(nil, "ada", false), r.Sentence)
+	}
+	f = whole(3)
+	f.Boxes[1].Shards[1].Journaled = 2
+	past, f := pass(Past{}, f, 1)
+	if _, f = pass(past, away(f, 2), 1); !strings.HasPrefix(Build(f).Sentence, "2 changes are in one house only.") {
+		t.Errorf("after that house went offline: %q", Build(f).Sentence)
+	}
+}
+
+// No fault says "Nothing is lost" while a house cannot be asked.
+func TestFaults_PromiseNothingWhileAHouseIsOffline(t *testing.T) {
+	f := away(whole(3), 2)
+	f.MendedNotes = []string{"copies"}
+	faults := Build(f).Faults
+	if len(faults) < 2 {
+		t.Fatalf("faults: %+v", faults)
+	}
+	for _, fault := range faults {
+		if strings.Contains(fault.Lost, "Nothing is lost") {
+			t.Errorf("%s: %q", fault.Code, fault.Lost)
+		}
 	}
 }

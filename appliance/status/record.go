@@ -87,6 +87,9 @@ func events(r Report, rows []directory.Entry, awayAfter time.Duration) (list []d
 			}
 		}
 	}
+	if e, ok := gapEvent(r, rows); ok {
+		list = append(list, e)
+	}
 	if e, ok := wholeEvent(r, rows); ok {
 		list = append(list, e)
 	}

@@ -218,7 +218,7 @@ func build(f Facts) *scene {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the records change nothing
 			k := t.kept(sp, r.Houses, f.Past)
 			countUnled(r.Houses, sp, k)
-			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), orElse(sf.Maker, sf.Name)), f.Broken[sp.ID]})
+			r.kept = append(r.kept, keptSpace{k, sp.Name, orElse(orElse(sf.Title, sf.Owner), orElse(sf.Maker, sf.Name)), f.Broken[sp.ID], t.shard(f.Self, sp.ID).Unsent})
 		}
 	}
 	if r.Calm = r.everything(f.Words, true); f.Out != nil {

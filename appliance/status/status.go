@@ -73,6 +73,8 @@ type Config struct {
 	// Home tells whether this box was given up, which boxes that were ask to come home, and
 	// whether another side went on alone, too; nil: none of it.
 	Home func() (*Outcast, []Return, *Parted)
+	// SecretsExposed tells whether a box that is out still knows the circle's secrets; nil: no.
+	SecretsExposed func() bool
 	// Out tells whether this box has parted, or was called stolen; nil: it is in the circle.
 	Out func() *Out
 	// Tickets are the invites for boxes that were made here; nil: none.
@@ -243,6 +245,7 @@ func (w *Watch) facts(ctx context.Context, holds time.Duration) (f Facts, err er
 	if w.cfg.Home != nil {
 		f.Outcast, f.Returns, f.Parted = w.cfg.Home()
 	}
+	f.SecretsExposed = w.cfg.SecretsExposed != nil && w.cfg.SecretsExposed()
 	if w.cfg.Out != nil {
 		f.Out = w.cfg.Out()
 	}

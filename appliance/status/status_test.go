@@ -47,22 +47,22 @@ func TestEverythingInOneSentence(t *testing.T) {
 		want  Verdict
 		says  string
 	}{
-		{"three houses, all complete", three, Yes, "Everything is in 3 houses."},
-		{"two houses, all complete", two, Yes, "Everything is in 2 houses."},
+		{"three houses, all complete", three, Yes, "Backed up in 3 houses."},
+		{"two houses, all complete", two, Yes, "Backed up in 2 houses."},
 		{"one house", whole(1), NotYet, "Everything is here. A friend’s house makes it safe."},
-		{"one of three away", later(away(whole(3), 2), three), Yes, "Everything is in 3 houses. Mill Lane has been away since 10:00."},
-		{"one of two away", later(unled(away(whole(2), 2)), two), Yes, "Everything is in 2 houses. Mill Lane has been away since 10:00."},
+		{"one of three away", later(away(whole(3), 2), three), Yes, "Backed up in 2 houses. Mill Lane has been offline since 10:00."},
+		{"one of two away", later(unled(away(whole(2), 2)), two), NotYet, "Only one copy can be reached right now, here. Mill Lane has been offline since 10:00."},
 		{"one of two burnt", later(burnt, two), No, "Everything is in one house only: Oak Street."},
 		{"just started, and nobody answers", started, NotYet, "Everything was in 2 houses at 11:00."},
-		{"a copy is behind", later(edit(behind), three), Yes, "Everything is in 3 houses."},
-		{"a fresh copy has no say", edit(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), Yes, "Everything is in 3 houses."},
-		{"a third copy is not there yet", edit(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), Yes, "Everything is in 2 houses."},
+		{"a copy is behind", later(edit(behind), three), Yes, "Backed up in 2 houses. A third house is being filled."},
+		{"a fresh copy has no say", edit(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), Yes, "Backed up in 3 houses."},
+		{"a third copy is not there yet", edit(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), Yes, "Backed up in 2 houses."},
 		{"somebody's second copy is not there yet", edit(func(s *raftnode.ShardStatus) {
 			s.Members[1].Owes, s.Members = true, s.Members[:2]
 		}), NotYet, "Everything is here, and on its way to Mill Lane."},
-		{"a write waits", edit(func(s *raftnode.ShardStatus) { s.Pending, s.Journaled = 2, 1 }), Yes, "Everything is in 3 houses."},
-		{"nobody leads", unled(whole(3)), NotYet, "Where all copies are is being found out."},
-		{"nobody leads since a moment ago", later(unled(whole(3)), three), Yes, "Everything is in 3 houses."},
+		{"a write waits", edit(func(s *raftnode.ShardStatus) { s.Pending, s.Journaled = 2, 1 }), NotYet, "One change is in one house only. The rest is backed up in 3 houses."},
+		{"nobody leads", unled(whole(3)), NotYet, "The backup cannot be checked right now."},
+		{"nobody leads since a moment ago", later(unled(whole(3)), three), Yes, "Backed up in 3 houses."},
 	} {
 		if got := Build(tc.facts); got.Safe != tc.want || got.Sentence != tc.says {
 			t.Errorf("%s: %q, %q; want %q, %q", tc.name, got.Safe, got.Sentence, tc.want, tc.says)
@@ -82,7 +82,7 @@ func TestTheWorstKeptIsNamed(t *testing.T) {
 	if want := "Everything of Ben Carter is here, and on its way to Mill Lane."; r.Sentence != want || r.Safe != NotYet {
 		t.Errorf("%s: %q, want %q", r.Safe, r.Sentence, want)
 	}
-	for name, want := range map[string]string{"ada": "All yours is in 3 houses.", "ben": "All yours is here, and on its way to Mill Lane.", "": r.Sentence} {
+	for name, want := range map[string]string{"ada": "Backed up in 3 houses.", "ben": "All yours is here, and on its way to Mill Lane.", "": r.Sentence} {
 		if got := r.Mine(nil, name, true); got.Text != want {
 			t.Errorf("%q reads %q, want %q", name, got.Text, want)
 		}

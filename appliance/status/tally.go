@@ -238,14 +238,10 @@ func (t *tally) leader(id ident.ShardID) (found raftnode.ShardStatus, ok bool) {
 	return found, ok
 }
 
-// unsent counts the writes to a space that were answered as kept in one house.
-func (t *tally) unsent(id ident.ShardID) (n int) {
+// journaled counts the writes to a space that boxes in reach acknowledged alone.
+func (t *tally) journaled(id ident.ShardID) (n int) {
 	for _, st := range t.f.Boxes {
-		for _, sh := range st.Shards {
-			if sh.Shard == id {
-				n += sh.Journaled
-			}
-		}
+		n += t.shard(st.Box, id).Journaled
 	}
 	return n
 }

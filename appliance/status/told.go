@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"time"
 
 	"redhen/provision/ident"
 )
@@ -18,7 +19,7 @@ func (r Report) ToldTo(name string, keeper bool) (list []Fault) {
 			continue
 		}
 		if silence(f.Code) && r.Calm.Egg != RedEgg {
-			f.Weight = Note // two houses have everything, or had a day ago
+			f.Weight = Note // the line says how many houses have everything, and the tone stays calm
 		}
 		list = append(list, f)
 	}
@@ -38,6 +39,9 @@ func (r Report) tells(f Fault, keeper bool) bool {
 	case CodeAlone, CodeApart, CodeHouseAway, CodeBytesMissing:
 		if f.Code == CodeBytesMissing && len(f.Spaces) > 0 { // nobody is waited for
 			return keeper
+		}
+		if f.Code == CodeAlone && r.Safe != Yes && r.Time.Sub(f.Since) >= aloneBrief && !r.waking() {
+			return true
 		}
 		if f.Since.IsZero() || r.Time.Sub(f.Since) < awayBrief {
 			return false
@@ -59,4 +63,12 @@ func (r Report) Silent(box ident.BoxID) bool {
 		}
 	}
 	return false
+}
+
+// aloneBrief is how long a box may reach no other house before people are told what to do.
+const aloneBrief = time.Minute
+
+// waking reports whether this box has just started and has not heard another one yet.
+func (r Report) waking() bool {
+	return slices.ContainsFunc(r.kept, func(k keptSpace) bool { return k.Waking })
 }

@@ -37,15 +37,18 @@ func unsentLost(w *words.Words, aside []raftnode.DamagedJournal, own func(ident.
 	return text
 }
 
-// Loses reports whether the fault has cost something, or may have.
-func (f Fault) Loses() bool {
-	return slices.Contains([]Code{CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeCardLost, CodeBytesMissing, CodeNoCopy}, f.Code)
+// allowsLoss reports whether something is lost while the fault lasts, or nobody can tell.
+func (f Fault) allowsLoss() bool {
+	return slices.Contains([]Code{
+		CodeJournalDamaged, CodeLogSalvaged, CodeListLoss, CodeCardLost, CodeBytesMissing, CodeNoCopy,
+		CodeAlone, CodeApart, CodeHouseAway, CodeSilent, CodeCardBehind,
+	}, f.Code)
 }
 
-// BesideLoss returns what something says of losses as it is said beside these faults: where one of
-// them loses, "Nothing is lost" would be taken for all.
+// BesideLoss narrows a sentence that begins with "Nothing is lost" to "This by itself loses
+// nothing", if one of the faults means that something is or may be lost.
 func BesideLoss(w *words.Words, faults []Fault, lost string) string {
-	if rest, ok := strings.CutPrefix(lost, w.Say("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.Loses) {
+	if rest, ok := strings.CutPrefix(lost, w.Say("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.allowsLoss) {
 		return w.Say("lost.not-by-this") + rest
 	}
 	return lost

@@ -81,7 +81,7 @@ func (t *tally) stalled(box ident.BoxID, id ident.ShardID) bool {
 	if free, told := t.f.Free[box]; sh.Bound == 0 && (!told || free >= chunk.Size) {
 		return false
 	}
-	return sh.Replica != 0 && len(t.members(id)) > 1 && (sh.Owes || t.unsent(id) > sh.Journaled)
+	return sh.Replica != 0 && len(t.members(id)) > 1 && (sh.Owes || t.journaled(id) > sh.Journaled)
 }
 
 // countHosts says of a space how many houses can keep it, and whether one is left, or none.

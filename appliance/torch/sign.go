@@ -119,7 +119,7 @@ func (t *Torch) sign(ctx context.Context, s State, m Matter, who ident.AccountID
 	case Inherit:
 		change = roster.NewInherit
 	}
-	return t.cfg.Circle.SignPetition(ctx, change(m.body, key))
+	return t.cfg.Circle.SignPetition(ctx, change(m.body, key), key)
 }
 
 // Hindrance returns why somebody cannot sign a matter of a kind at this box, nil when they can.

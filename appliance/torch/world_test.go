@@ -47,7 +47,7 @@ func inCircle(t *testing.T, houses int, story func(t *testing.T, w *world)) {
 		}
 		w.oak.AddAccount("zoe")
 		w.AwaitComplete(houses, 5*time.Minute)
-		w.Until("level 2", time.Minute, func() bool { return w.oak.Node().Level() == 2 })
+		w.Until("level 2", time.Minute, func() bool { return w.oak.Node().Level() >= 2 })
 		story(t, w)
 	})
 }

@@ -339,7 +339,7 @@ func TestWhoDeletesPhotosHearsHowItStands(t *testing.T) {
 	has(t, body, "as soon as one house has the photo", "So keep your photos on the phone")
 	_, b := two(t)
 	body, _ = b.get("/connect")
-	has(t, body, "All yours is in 2 houses.", "The safe way")
+	has(t, body, "Backed up in 2 houses.", "The safe way")
 }
 
 func TestAppsOutliveAPasswordAndThePageSaysSo(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/status"
 	"redhen/appliance/web/going"
+	"redhen/appliance/web/lost"
 	"redhen/appliance/web/marry"
 	"redhen/appliance/web/tell"
 	"redhen/appliance/words"
@@ -57,6 +58,9 @@ func (q *request) deeds(r status.Report) (list []deed) {
 		if asks(p, q.Who.Account) {
 			list = append(list, q.secondWord(p))
 		}
+	}
+	for _, n := range (&lost.Pages{Losses: q.cfg.Circle}).TheftNotices(q.Request) {
+		list = append(list, deed{Key: n.Key, Head: words.Capital(n.Head), Text: n.Text, Path: n.Path, Button: n.Button})
 	}
 	if d, ok := q.mailTrouble(); ok {
 		list = append(list, d)
@@ -132,7 +136,10 @@ func (q *request) burnt(r status.Report) (d deed, ok bool) {
 			d = deed{Key: "silent " + string(b.ID), Head: q.Say("deed.silent", "place", place), Text: q.Say("deed.silent.text")}
 		case !ok && (b.Status == roster.StatusGone || b.Status == roster.StatusStolen):
 			ok = true
-			d = deed{Key: "burnt " + string(b.ID), Head: q.Say("deed.burnt", "place", place), Text: q.Say("deed.burnt.text")}
+			d = deed{Key: "burnt " + string(b.ID), Head: q.Say("deed.burnt.plain", "place", place), Text: q.Say("deed.burnt.text")}
+			if own, _ := r.Space(q.Who.Name); len(own.Houses) > 0 { // a house that answers has all of them
+				d.Head = q.Say("deed.burnt", "place", place)
+			}
 		}
 	}
 	d.Head, d.Path, d.Button = words.Capital(d.Head), "/circle/new", q.Say("deed.new")

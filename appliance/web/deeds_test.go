@@ -64,15 +64,15 @@ func TestWhoHasNoBoxIsNotAskedToInviteOne(t *testing.T) {
 	keeper, robin := w.loggedIn("ada"), w.loggedIn("robin")
 	body, _ := keeper.get("/")
 	has(t, body, "A friend’s house makes it safe.", `href="/invite/box"`)
-	look := func() {
+	look := func(line string) {
 		t.Helper()
 		body, _ := robin.get("/")
-		has(t, body, "All yours is")
+		has(t, body, line)
 		lacks(t, body, "/invite/", "nvite a friend", "A friend’s house makes")
 	}
-	look()
+	look("All yours is here")
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	look()
+	look("Backed up in 2 houses")
 	w.away[boxKey(2).BoxID()] = true
-	look()
+	look("Only one copy can be reached")
 }

@@ -158,7 +158,8 @@ func TestForgottenPassword(t *testing.T) {
 	body, _ := w.browser().get("/login")
 	has(t, body, `href="/forgot"`)
 	body, _ = w.browser().get("/forgot")
-	has(t, body, "Nothing of yours is lost.", "Ada Brown", "Mill Lane", "redhen-reset.txt", "sudo redhen account password NAME --reset")
+	has(t, body, "Nothing of yours is lost.", "redhen-reset.txt", "sudo redhen account password NAME --reset")
+	lacks(t, body, "Ada", "Ben Carter", "Oak Street") // anybody may open this page
 	body, _ = b.get("/circle")
 	has(t, body, `href="/circle/help?who=ben"`)
 	if strings.Contains(body, "who=ada") {
@@ -292,16 +293,6 @@ func TestApartIsSaid(t *testing.T) {
 			t.Errorf("%s: %d", form[0], code)
 		}
 		has(t, body, "Too few houses are in reach to decide that just now. Nothing is lost")
-	}
-}
-
-// TestTheOnlyKeeperIsNotSentToThemselves: the way at the box stands open, under their name.
-func TestTheOnlyKeeperIsNotSentToThemselves(t *testing.T) {
-	w, _ := ada(t)
-	body, _ := w.browser().get("/forgot")
-	has(t, body, "<h2>Are you Ada Brown?</h2>", "redhen-reset.txt", "<h2>Everybody else asks Ada Brown</h2>")
-	if strings.Contains(body, "Ask a keeper") {
-		t.Error("she is to ask herself")
 	}
 }
 

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/firstboot"
 	"redhen/appliance/web/page"
-	"redhen/provision/alphabet"
 	"redhen/provision/ident"
 	"redhen/raftnode/directory"
 )
@@ -19,32 +17,16 @@ import (
 // circle, where there is no address that works from everywhere.
 const resetLife = 24 * time.Hour
 
-// forgotBody tells whom to ask, and a keeper whom nobody can help what to do at their box.
+// forgotBody tells a keeper whom nobody can help what to do at their box. Anybody can open the
+// page, so it names no person and no other house.
 type forgotBody struct {
 	page.ThisBox
-	Keepers []keeperLine
-	Card    bool // this box starts from a card
-	Reset   bool // it asks for a new password already
+	Card  bool // this box starts from a card
+	Reset bool // it asks for a new password already
 }
-
-type keeperLine struct{ Name, Houses string }
 
 func (q *request) forgotPage() error {
 	body := forgotBody{ThisBox: q.ThisBox(), Card: q.cfg.Care.Disks != nil, Reset: q.start().Doing == firstboot.AskReset}
-	houses := map[ident.AccountID][]string{}
-	if r := q.cfg.Circle.Roster(); r != nil {
-		for _, b := range r.Members() {
-			house, _ := r.House(b.House)
-			houses[b.Keeper] = append(houses[b.Keeper], house.Name)
-		}
-	}
-	accounts, _ := q.cfg.Circle.Accounts() // without them, the page says the rest
-	for _, a := range accounts {
-		if at := houses[a.ID]; at != nil { // who reads this is not logged in: the house tells twins apart
-			body.Keepers = append(body.Keepers, keeperLine{page.FullName(a), strings.Join(at, ", ")})
-		}
-	}
-	slices.SortFunc(body.Keepers, func(a, b keeperLine) int { return alphabet.Compare(a.Name, b.Name) })
 	return q.Show("forgot", page.Page{Title: q.Say("forgot.title"), Body: body})
 }
 

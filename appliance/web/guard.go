@@ -51,8 +51,12 @@ func protect(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
+// Routes returns the patterns of all pages, sorted.
+func (s *Server) Routes() []string { return slices.Sorted(slices.Values(s.patterns)) }
+
 // open serves a page to anybody.
 func (s *Server) open(pattern string, fn handler) {
+	s.patterns = append(s.patterns, pattern)
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		q := s.site.Request(w, r)
 		s.known(q)
@@ -76,6 +80,7 @@ func (s *Server) member(pattern string, fn handler) {
 
 // members serves a page of another package to people who are logged in.
 func (s *Server) members(pattern string, fn page.Handler) {
+	s.patterns = append(s.patterns, pattern)
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		q := s.site.Request(w, r)
 		if !s.known(q) {

@@ -38,8 +38,8 @@ func TestHomeLeavesTheHousesToTheCircle(t *testing.T) {
 	w, b := threeHouses(t)
 	w.away[boxKey(3).BoxID()] = true
 	body, _ := b.get("/")
-	has(t, between(body, `class="calmline`, "</section>"), `href="/circle"`, "All yours is in ")
-	has(t, body, "Hill Farm has been away since")
+	has(t, between(body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
+	has(t, body, "Hill Farm has been offline since")
 	lacks(t, body, `class="houses"`, "joined the circle", `class="fault`, `class="note call"`)
 	has(t, b.liveOnce("/live/circle"), `class="house away"`, "joined the circle", "Ben Carter", "last seen")
 }

@@ -23,8 +23,9 @@ type meBody struct {
 	Languages []*words.Words
 	Language  string
 	// Passkeys is where they are added, empty while the circle has no public name.
-	Passkeys string
-	Tells    bool // the circle can call people
+	Passkeys    string
+	HasPasskeys int  // how many the account has
+	Tells       bool // the circle can call people
 }
 
 func (q *request) mePage() error { return q.showMe(q.NewForm(), "") }
@@ -34,7 +35,7 @@ func (q *request) showMe(f *page.Form, which string) error {
 	if err != nil {
 		return err
 	}
-	body := meBody{Name: page.FullName(acc), Login: acc.Name, Which: which, Tells: q.cfg.Alarm != nil, Devices: connect.DevicesOf(q.Request, acc)}
+	body := meBody{Name: page.FullName(acc), Login: acc.Name, Which: which, Tells: q.cfg.Alarm != nil, HasPasskeys: len(acc.Passkeys), Devices: connect.DevicesOf(q.Request, acc)}
 	if body.Copies, err = q.cfg.Circle.Copies(acc.Name); err != nil {
 		return err
 	}
@@ -82,6 +83,20 @@ func (q *request) changePassword() error {
 
 // logOutElsewhere ends all sessions of the person, and gives this browser a new one.
 func (q *request) logOutElsewhere() error {
+	f, err := q.Form()
+	if err != nil {
+		return err
+	}
+	acc, err := q.cfg.Circle.Account(q.Who.Name)
+	if err != nil {
+		return err
+	}
+	removes := f.Get("passkeys") != ""
+	for i := 0; removes && i < len(acc.Passkeys); i++ { // first, or one could log in again meanwhile
+		if err := q.cfg.Circle.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
+			return err
+		}
+	}
 	if err := q.cfg.Circle.EndSessions(q.R.Context(), q.Who.Name); err != nil {
 		return err
 	}
@@ -91,6 +106,11 @@ func (q *request) logOutElsewhere() error {
 	}
 	q.setCookie(q.Request, token)
 	n := q.newPassword(q.Say("me.elsewhere.done"))
+	if removes {
+		n.Lines = append(n.Lines, q.Say("me.elsewhere.passkeys.done"))
+	} else if len(acc.Passkeys) > 0 {
+		n.Lines = append(n.Lines, q.Say("me.elsewhere.passkeys.left"))
+	}
 	n.Lines = append(n.Lines, q.Say("me.elsewhere.password"))
 	q.Tell("/me", n)
 	return nil

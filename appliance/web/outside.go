@@ -32,6 +32,7 @@ func (s *Server) mountLinks() {
 		Doors: func(q *page.Request) links.Doors { return (&request{s, q}).linkDoors() },
 	}).Routes())
 	for pattern, fn := range visit.New(o.Links, s.cfg.Photos, o.Line).Routes() {
+		s.patterns = append(s.patterns, pattern)
 		s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.site.Request(w, r).Run(fn) })
 	}
 }

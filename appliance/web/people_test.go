@@ -192,7 +192,7 @@ func TestStolen(t *testing.T) {
 	w, b := ada(t)
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	body, _ := b.get("/circle/gone?box=Olive")
-	has(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read what it kept", "They cannot get in elsewhere with it")
+	has(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read the files on it", "App passwords that were made there stop working")
 	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
 	has(t, body, "That is not your password.", `value="stolen" aria-describedby="h-fate" checked`)
 	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", password)
@@ -203,7 +203,7 @@ func TestStolen(t *testing.T) {
 		t.Errorf("Hilda is %v", h.Status)
 	}
 	body, _ = b.get("/circle/gone?box=Hilda")
-	has(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read what it kept")
+	has(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read the files on it")
 	b.post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", password)
 	for _, n := range []int{2, 3} {
 		if box, _ := w.Roster().Box(boxKey(n).BoxID()); box.Status != roster.StatusStolen {

@@ -102,6 +102,7 @@ type People interface {
 	SetPassword(ctx context.Context, login, old, password string) error
 	// EndSessions logs a person out of every browser.
 	EndSessions(ctx context.Context, login string) error
+	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
 	InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
 	// Invited returns what an invitation says, false when it does not hold; zero: unknown here.
 	Invited(code string) (directory.Invite, bool)
@@ -180,6 +181,7 @@ type Claim interface {
 
 // Care is what people do for the circle and the box; see package care.
 type Care struct {
+	Restored  func(context.Context) error // records a restore from an old copy
 	Drills    care.Drills
 	Scrubber  care.Scrubber
 	Updates   care.Updates   // nil: the box has no slots
@@ -325,11 +327,12 @@ func (c *Config) validate() error {
 
 // Server serves the pages. It is safe for concurrent use.
 type Server struct {
-	cfg   Config
-	site  *page.Site
-	mux   *http.ServeMux
-	join  *joining
-	photo chan struct{}
+	cfg      Config
+	site     *page.Site
+	mux      *http.ServeMux
+	patterns []string // of all routes
+	join     *joining
+	photo    chan struct{}
 
 	files   *files.Pages
 	gallery *gallery.Pages
@@ -508,7 +511,7 @@ func (s *Server) routes() {
 	c := &care.Pages{
 		Drills: s.cfg.Care.Drills, Scrubber: s.cfg.Care.Scrubber, Leaving: s.cfg.Circle, Updates: s.cfg.Care.Updates, Disks: s.cfg.Care.Disks,
 		Strangers: s.cfg.Care.Strangers, Near: s.cfg.Status, Wishes: s.cfg.Circle, Status: s.cfg.Status, Consents: s.consents,
-		Anew: s.cfg.Care.Anew, Claim: s.cfg.Claim, Sessions: s.cfg.Sessions,
+		Anew: s.cfg.Care.Anew, Restored: s.cfg.Care.Restored, Claim: s.cfg.Claim, Sessions: s.cfg.Sessions,
 	}
 	s.mount(c.Routes())
 	if s.cfg.Partings != nil {

@@ -142,10 +142,10 @@ func TestCircle(t *testing.T) {
 	w.admit(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.loggedIn("ada")
 	body, _ := b.get("/circle")
-	has(t, body, "All yours is in 3 houses.", "<svg class=\"houses\"", "Olive at Oak Street joined the circle.", "The files of Ben Carter")
+	has(t, body, "Backed up in 3 houses.", "<svg class=\"houses\"", "Olive at Oak Street joined the circle.", "The files of Ben Carter")
 	w.away[boxKey(3).BoxID()] = true
 	body, _ = b.get("/circle")
-	has(t, body, "All yours is in 3 houses.", "Hill Farm has been away since", "Cleo Dunn, or whoever is at Hill Farm", `class="house away"`, `class="fault note"`)
+	has(t, body, "Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or whoever is at Hill Farm", `class="house away"`, `class="fault note"`)
 }
 
 func TestLiveHome(t *testing.T) {

@@ -458,3 +458,6 @@ func between(s, from, to string) string {
 	got, _, _ := strings.Cut(rest, to)
 	return got
 }
+
+// Barrier implements circle.Node: the state in memory is always current.
+func (*node) Barrier(context.Context) error { return nil }

@@ -11,7 +11,7 @@ import (
 )
 
 // made lists the beginnings of keys that are put together where they are said.
-var made = []string{"fault.", "way.", "diary.", "error.refused.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no."}
+var made = []string{"fault.", "way.", "diary.", "error.refused.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential."}
 
 // TestWords: every text that is asked for is there, and every text is asked for.
 func TestWords(t *testing.T) {

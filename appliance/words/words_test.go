@@ -77,7 +77,7 @@ func TestGerman(t *testing.T) {
 		{w.LongDate(now), "24. Dezember 2026"},
 		{w.List([]string{"Ada", "Ben", "Cleo"}), "Ada, Ben und Cleo"},
 		{w.Wait(time.Second), "eine Sekunde"},
-		{w.Say("calm.new", "n", 1, "houses", w.Count(2, "house")), "Alles außer der letzten Änderung ist in 2 Häusern."},
+		{w.Say("calm.new", "n", 1, "houses", w.Count(2, "house")), "Eine Änderung ist nur in einem Haus. Der Rest ist in 2 Häusern gesichert."},
 	} {
 		if c.got != c.want {
 			t.Errorf("%q, want %q", c.got, c.want)

@@ -66,7 +66,7 @@ func (a *app) groups() []group {
 		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.diaryCommand(), a.renameCommand(), a.roomCommand(), a.marryCommand(), a.nameCommand(), a.relayCommand()}},
 		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentCommand()}},
-		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.goneCommand(), a.replaceCommand(), a.takeoverCommand(), a.partCommand(), a.refoundCommand(), a.anewCommand(), a.drillCommand()}},
+		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.goneCommand(), a.replaceCommand(), a.takeoverCommand(), a.partCommand(), a.refoundCommand(), a.restoredCommand(), a.anewCommand(), a.drillCommand()}},
 		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.cardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
 		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireCommand()}},
 	}
@@ -114,7 +114,7 @@ func (a *app) box() *api.Client { return api.NewClient(a.state) }
 // show prints v as JSON when that was asked for, and else what words writes.
 func (a *app) show(v any, words func(w io.Writer)) error {
 	if !a.json {
-		words(a.out)
+		words(printable{a.out})
 		return nil
 	}
 	b, err := json.MarshalIndent(v, "", "  ")

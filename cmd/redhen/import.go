@@ -146,11 +146,11 @@ func (i *importer) ask(plan *bring.Plan) error {
 	if plan.Photos+plan.Films == 0 {
 		return &api.Error{Code: "import", Sentence: said + i.unread(plan)}
 	}
-	fmt.Fprintln(i.err, said)
+	fmt.Fprintln(printable{i.err}, said)
 	if i.yes || !plan.Work() {
 		return nil
 	}
-	fmt.Fprintf(i.err, "Bring them in for %s? Type yes: ", i.space)
+	fmt.Fprintf(printable{i.err}, "Bring them in for %s? Type yes: ", i.space)
 	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPassword)).ReadString('\n') // no line is no yes
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
 		return &api.Error{Code: "import", Sentence: "Nothing was brought in. To have it done, type yes, or add --yes."}
@@ -168,7 +168,7 @@ func (i *importer) now(line func(t bring.Tally, took time.Duration) string) func
 	return func(t bring.Tally) {
 		if time.Since(last) >= tellEvery {
 			last = time.Now()
-			fmt.Fprintln(i.err, line(t, last.Sub(begun)))
+			fmt.Fprintln(printable{i.err}, line(t, last.Sub(begun)))
 		}
 	}
 }

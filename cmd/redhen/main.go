@@ -20,7 +20,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process at once
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "redhen:", sentence(err))
+		fmt.Fprintln(printable{os.Stderr}, "redhen:", sentence(err))
 	}
 	os.Exit(exitCode(err))
 }

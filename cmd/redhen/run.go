@@ -153,6 +153,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 		cfg.Panel, off = openPanel(cfg.Logger)
 		defer off()
 	}
+	heap.SetLimit()
 	go heap.Trim(ctx)
 	return a.serve(ctx, cfg, f)
 }

@@ -122,6 +122,9 @@ func whereabouts(r status.Report) (lines []string) {
 
 // onTerminal reports whether a person reads along.
 func onTerminal(w io.Writer) bool {
+	if p, ok := w.(printable); ok {
+		w = p.Writer
+	}
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

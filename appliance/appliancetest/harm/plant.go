@@ -51,6 +51,8 @@ func leftovers() map[string]leftover {
 		"names":         {from: "state", name: "{shard}" + statedir.DotNames, text: "of another day"},
 		"facts":         {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotFacts), text: "of a space that is gone"},
 		"prints":        {name: path.Join(statedir.Prints, "0000000000000070"+statedir.DotPrints), text: "of a space that is gone"},
+		"last run":      {text: record(1)},
+		"marker":        {text: "of another run"},
 		"torch":         {text: record()},
 		"logins":        {text: record()},
 		"logouts":       {text: record()},

@@ -49,7 +49,8 @@ func New(o *organizer.Organizer) *Door { return &Door{organizer: o} }
 type request struct {
 	*Door
 	Call
-	at address
+	at   address
+	work *ical.Work // on recurring events
 }
 
 func (q *request) ctx() context.Context { return q.R.Context() }
@@ -61,7 +62,7 @@ func (d *Door) Serve(c Call) error {
 	if err != nil {
 		return err
 	}
-	q := &request{d, c, at}
+	q := &request{d, c, at, new(ical.Work)}
 	return q.refusal(q.serve())
 }
 
@@ -108,7 +109,7 @@ func (q *request) refusal(err error) error {
 	case errors.Is(err, organizer.ErrForgotten):
 		return refuse(http.StatusForbidden, "<d:valid-sync-token/>")
 	case cause == organizer.TooLarge:
-		return &davxml.Refusal{Status: http.StatusRequestEntityTooLarge, Condition: "<" + d.prefix + "max-resource-size/>", Err: space.ErrTooMany}
+		return &davxml.Refusal{Status: http.StatusRequestEntityTooLarge, Condition: "<" + d.prefix + "max-resource-size/>", Err: cause}
 	case cause == organizer.NotOne && q.at.kind == organizer.Calendar:
 		return refuse(http.StatusForbidden, "<cal:valid-calendar-object-resource/>")
 	case cause != "":

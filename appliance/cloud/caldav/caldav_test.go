@@ -87,7 +87,7 @@ func (r reply) etag() string { return r.Header().Get("ETag") }
 
 func (r reply) document() *davxml.Element {
 	r.t.Helper()
-	e, err := davxml.Read(strings.NewReader(r.is(http.StatusMultiStatus).Body.String()))
+	e, err := davxml.Read(httptest.NewRequest("REPORT", "/", strings.NewReader(r.is(http.StatusMultiStatus).Body.String())))
 	if err != nil || !e.Is(davxml.DAV, "multistatus") {
 		r.t.Fatalf("%v: %s", err, r.Body)
 	}

@@ -116,7 +116,7 @@ func (q *request) passes(c organizer.Collection, it organizer.Item, f filter) (b
 		return false, err
 	}
 	for _, w := range f.wants {
-		if it.Component() != "" && it.Component() != w.component || w.spanned && !it.Touches(w.from, w.to, f.loc) {
+		if it.Component() != "" && it.Component() != w.component || w.spanned && !it.Touches(q.work, w.from, w.to, f.loc) {
 			return false, nil
 		}
 	}

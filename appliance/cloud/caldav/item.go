@@ -1,10 +1,11 @@
 package caldav
 
 import (
+	"redhen/appliance/budget"
+
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -63,8 +64,13 @@ func (q *request) put() error {
 	if err != nil {
 		return err
 	}
-	file, err := io.ReadAll(io.LimitReader(q.R.Body, organizer.MaxItem+1))
-	if err != nil {
+	file, err := budget.ReadText(q.ctx(), q.R.Body, q.R.ContentLength, organizer.MaxItem)
+	switch {
+	case errors.Is(err, budget.ErrTooLarge):
+		return organizer.TooLarge
+	case errors.Is(err, budget.ErrSpent):
+		return err
+	case err != nil:
 		return fmt.Errorf("%w: %w", space.ErrCut, err)
 	}
 	a, err := q.organizer.Put(q.ctx(), q.Files, c, q.at.file, file, organizer.Conditions{IfMatch: q.tags("If-Match"), IfNoneMatch: q.tags("If-None-Match")})

@@ -59,7 +59,7 @@ func (a answer) tell(r resource) {
 
 // propfind takes every Depth but 0 for 1.
 func (q *request) propfind() error {
-	body, err := davxml.Read(q.R.Body)
+	body, err := davxml.Read(q.R)
 	if err != nil {
 		return err
 	}

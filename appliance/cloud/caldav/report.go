@@ -14,7 +14,7 @@ import (
 )
 
 func (q *request) report() error {
-	body, err := davxml.Read(q.R.Body)
+	body, err := davxml.Read(q.R)
 	switch {
 	case err != nil:
 		return err

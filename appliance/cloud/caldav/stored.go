@@ -113,7 +113,7 @@ func (c *change) add(p *davxml.Element, remove bool) {
 
 // proppatch changes all properties or none. Apple's programs keep their default alarms at a home.
 func (q *request) proppatch() error {
-	body, err := davxml.Read(q.R.Body)
+	body, err := davxml.Read(q.R)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (q *request) makeCollection() error {
 	if q.at.level == atItem || q.R.Method == "MKCALENDAR" && q.at.kind != organizer.Calendar {
 		return refuse(http.StatusForbidden, "<"+d.prefix+d.collection+"-collection-location-ok/>")
 	}
-	body, err := davxml.Read(q.R.Body)
+	body, err := davxml.Read(q.R)
 	if err != nil {
 		return err
 	}

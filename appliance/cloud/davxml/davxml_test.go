@@ -19,7 +19,7 @@ func answerTo(asked Asked, path, value string) string {
 }
 
 func TestWhatWasFoundComesFirstUnderFixedPrefixes(t *testing.T) {
-	e, err := Read(strings.NewReader(question))
+	e, err := Read(httptest.NewRequest("REPORT", "/", strings.NewReader(question)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,10 +36,11 @@ func TestDocumentsBeyondTheLimitsAreRefused(t *testing.T) {
 	for body, want := range map[string]int{
 		"<a>": 400,
 		strings.Repeat("<a>", 40) + strings.Repeat("</a>", 40): 400,
-		"<a>" + strings.Repeat("<b/>", maxElements+1) + "</a>": 400,
+		"<a>" + strings.Repeat("<b/>", maxElements+1) + "</a>": 413,
+		"<a" + strings.Repeat(` b=""`, maxAttrs+1) + "/>":      413,
 		"<a>" + strings.Repeat(" ", maxBody) + "</a>":          413,
 	} {
-		_, err := Read(strings.NewReader(body))
+		_, err := Read(httptest.NewRequest("REPORT", "/", strings.NewReader(body)))
 		if r, ok := errors.AsType[*Refusal](err); !ok || r.Status != want {
 			t.Errorf("%.20s: got %v, want %d", body, err, want)
 		}
@@ -52,7 +53,7 @@ func FuzzEveryAnswerCanBeRead(f *testing.F) {
 	f.Add(`<propfind xmlns="DAV:"><prop><a:b:c/><x xmlns=""/><q:y/><xml:z/></prop></propfind>`, "/<", "")
 	f.Add("", "/", "&")
 	f.Fuzz(func(t *testing.T, body, path, value string) {
-		e, err := Read(strings.NewReader(body))
+		e, err := Read(httptest.NewRequest("REPORT", "/", strings.NewReader(body)))
 		if err != nil {
 			return
 		}

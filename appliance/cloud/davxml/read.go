@@ -1,6 +1,8 @@
 package davxml
 
 import (
+	"redhen/appliance/budget"
+
 	"bytes"
 	"encoding/xml"
 	"errors"
@@ -17,6 +19,7 @@ import (
 const (
 	maxBody     = 8 << 20
 	maxElements = 100_000
+	maxAttrs    = 200_000
 	maxDepth    = 32
 	maxAsked    = 256
 )
@@ -29,23 +32,31 @@ type Element struct {
 	text     []byte
 }
 
+// ErrTooLarge is the cause of a Refusal for a document beyond the limits.
+var ErrTooLarge = errors.New("davxml: document is too large")
+
 // Read returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
-func Read(body io.Reader) (*Element, error) {
-	b, err := io.ReadAll(io.LimitReader(body, maxBody+1))
-	if len(b) > maxBody {
-		return nil, &Refusal{Status: http.StatusRequestEntityTooLarge}
-	}
+func Read(r *http.Request) (*Element, error) {
+	b, err := budget.ReadText(r.Context(), r.Body, r.ContentLength, maxBody)
 	var top *Element
 	if err == nil {
 		top, err = parse(b)
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, budget.ErrSpent):
+		return nil, &Refusal{Status: http.StatusServiceUnavailable, Err: err}
+	case errors.Is(err, budget.ErrTooLarge), errors.Is(err, ErrTooLarge):
+		return nil, &Refusal{Status: http.StatusRequestEntityTooLarge, Err: ErrTooLarge}
+	case err != nil:
 		return nil, &Refusal{Status: http.StatusBadRequest}
 	}
 	return top, nil
 }
 
 func parse(b []byte) (*Element, error) {
+	if bytes.Count(b, []byte("=")) > maxAttrs { // the decoder allocates all attributes of an element at once
+		return nil, ErrTooLarge
+	}
 	d := xml.NewDecoder(bytes.NewReader(b))
 	d.CharsetReader = charset.NewReaderLabel
 	open := []*Element{{}}
@@ -69,7 +80,10 @@ func parse(b []byte) (*Element, error) {
 			in.text = append(in.text, t...)
 		}
 	}
-	return nil, errors.New("davxml: too many elements")
+	if len(open) > maxDepth {
+		return nil, errors.New("davxml: nested too deeply")
+	}
+	return nil, ErrTooLarge
 }
 
 // Is reports whether the element has this name.

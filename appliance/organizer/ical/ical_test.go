@@ -145,3 +145,25 @@ func FuzzTimesTouchTheirSpan(f *testing.F) {
 		}
 	})
 }
+
+func TestWork_IsBoundedForAllEventsTogether(t *testing.T) {
+	read := func(rule string) *Event {
+		e, err := Read(calendar("DTSTART:19900101T100000Z RRULE:"+rule), &Zones{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return e
+	}
+	costly, from := read("FREQ=SECONDLY;COUNT=2000000000"), time.Date(2026, 3, 26, 0, 0, 0, 0, time.UTC)
+	const events = 1000
+	var w Work
+	for range events {
+		w.Times(costly, from, from.AddDate(0, 0, 7), time.UTC, 100)
+	}
+	if w.spent < maxTotalWork || w.spent > maxTotalWork+events*minWork {
+		t.Errorf("spent %d of %d", w.spent, maxTotalWork)
+	}
+	if times, all := w.Times(read("FREQ=DAILY"), from, from.AddDate(0, 0, 7), time.UTC, 100); len(times) != 7 || !all {
+		t.Errorf("an ordinary event after the costly ones: %d times, all: %t", len(times), all)
+	}
+}

@@ -30,7 +30,23 @@ func (e *Event) Dated() bool {
 // Dates and times without a zone are taken to be in loc. all is false when there may be more: beyond
 // most, or because the rule takes too long to follow.
 func (e *Event) Times(from, to time.Time, loc *time.Location, most int) (times []Time, all bool) {
-	s := search{from: from, to: to, viewer: &zone{loc: loc}, most: most, budget: maxWork}
+	return new(Work).Times(e, from, to, loc, most)
+}
+
+// Work bounds the effort for all events of one page or query. The zero value is unspent.
+type Work struct{ spent int }
+
+// Once maxTotalWork is spent, each further event gets only minWork, which ordinary rules do not need.
+const (
+	maxTotalWork = 25 * maxWork
+	minWork      = 500
+)
+
+// Times is Event.Times within the bound.
+func (w *Work) Times(e *Event, from, to time.Time, loc *time.Location, most int) (times []Time, all bool) {
+	granted := max(minWork, min(maxWork, maxTotalWork-w.spent))
+	s := search{from: from, to: to, viewer: &zone{loc: loc}, most: most, budget: recur.Budget(granted)}
+	defer func() { w.spent += granted - max(int(s.budget), 0) }()
 	for i := range e.entries {
 		switch n := &e.entries[i]; {
 		case !n.dated:

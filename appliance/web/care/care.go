@@ -133,6 +133,7 @@ type Pages struct {
 	Wishes    Wishes
 	Status    Reports
 	Anew      Anew
+	Restored  func(context.Context) error // records a restore from an old copy
 	Claim     Claim
 	Sessions  Sessions
 	// Consents reports whether this box takes part in drills.
@@ -154,6 +155,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /circle/drill/consent": page.Deciding(p.consent),
 		"GET /live/drill":            p.liveDrill,
 		"POST /box/unsent":           page.Deciding(p.giveUpUnsent),
+		"POST /box/restored":         page.Deciding(p.restored),
 		"POST /box/scrub":            p.beginScrub,
 		"GET /live/scrub":            p.liveScrub,
 		"POST /box/update":           p.install,
@@ -175,4 +177,16 @@ func (p *Pages) Routes() map[string]page.Handler {
 // Open lists what anybody may open: a box that has left knows nobody any more.
 func (p *Pages) Open() map[string]page.Handler {
 	return map[string]page.Handler{"GET /box/retire": p.retirePage, "POST /box/anew": p.beginAnew}
+}
+
+// restored takes the keeper's word that this box was restored from an old copy.
+func (p *Pages) restored(q *page.Request) error {
+	if !q.KeepsThis() {
+		return q.NotYourBox()
+	}
+	if err := p.Restored(q.R.Context()); err != nil {
+		return err
+	}
+	q.Tell("/box/care", page.Note{Text: q.Say("restored.done")})
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
+	"redhen/raftnode/directory"
 )
 
 // Templates are the pages.
@@ -33,6 +34,10 @@ type Losses interface {
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
 	// Instead returns who signs that for the keeper of this box, if that one has lost their word.
 	Instead() (s circle.Signers, needed bool)
+	// Exposures, OlderAppPasswords and Review are about what a stolen box made or knew.
+	Exposures() []circle.Exposure
+	OlderAppPasswords(id ident.AccountID) (older, unknown int)
+	Review(ctx context.Context, keeper, password string, decisions []directory.Review) error
 	// KeeperKey opens a keeper's key, with which they sign.
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
@@ -71,6 +76,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET /circle/gone":      p.gonePage,
 		"POST /circle/gone":     page.Deciding(p.gone),
+		"GET " + ReviewPath:     func(q *page.Request) error { return p.showReview(q, q.NewForm()) },
+		"POST " + ReviewPath:    p.review,
 		"GET /circle/new":       p.newPage,
 		"GET /circle/takeover":  p.takeoverPage,
 		"POST /circle/takeover": p.takeover,

@@ -108,6 +108,10 @@ func (p *Pages) takeover(q *page.Request) error {
 	}
 	ctx, end := context.WithTimeout(q.R.Context(), takeOverFor)
 	defer end()
+	before, err := p.Status.Report(ctx)
+	if err != nil {
+		return err
+	}
 	if err := p.Losses.TakeOver(ctx, houses, q.Who.Name, f.Get("password")); err != nil {
 		return q.Blamed(f, err, again, "password")
 	}
@@ -116,7 +120,7 @@ func (p *Pages) takeover(q *page.Request) error {
 		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Apart })
 	})
 	q.Tell("/circle", page.Note{
-		Text: q.Say("takeover.done", "houses", strings.Join(houses, ", ")), Lines: []string{q.Say("takeover.next")},
+		Text: q.Say("takeover.done", "houses", strings.Join(houses, ", ")), Lines: []string{before.Gap(q.Words), q.Say("takeover.next")},
 		Link: "/circle#left", LinkText: q.Say("takeover.stolen"),
 	})
 	return nil

@@ -2,6 +2,7 @@ package parting
 
 import (
 	"errors"
+	"net/http"
 	"slices"
 
 	"redhen/appliance/parting"
@@ -106,6 +107,10 @@ func copiesOf(q *page.Request, o parting.Outlook) copies {
 func (p *Pages) liveCopies(q *page.Request) error {
 	if err := q.R.ParseForm(); err != nil {
 		return page.ErrTooLarge
+	}
+	if _, err := p.outlook(q); err != nil { // no split is being prepared, or it is over
+		q.W.WriteHeader(http.StatusNoContent)
+		return nil
 	}
 	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
 		o, err := p.outlook(q)

@@ -1,6 +1,8 @@
 package sites
 
 import (
+	"redhen/appliance/budget"
+
 	"bytes"
 	"crypto/sha256"
 	"fmt"
@@ -39,6 +41,9 @@ func (q *request) shrink(part *multipart.Part) (picture, error) {
 		defer func() { <-q.photos }()
 	case <-q.R.Context().Done():
 		return picture{}, q.R.Context().Err()
+	}
+	if err := budget.Reserve(q.R.Context(), 3*maxPicture); err != nil {
+		return picture{}, err
 	}
 	data, err := io.ReadAll(io.LimitReader(part, maxPicture+1))
 	if err != nil || len(data) > maxPicture {

@@ -1,6 +1,8 @@
 package sites
 
 import (
+	"redhen/appliance/budget"
+
 	"errors"
 	"io"
 	"path"
@@ -58,6 +60,9 @@ func (q *inside) read(file string) (text, error) {
 		return text{}, err
 	}
 	defer f.Close()
+	if err := budget.Reserve(q.R.Context(), budget.ForText(min(f.Size(), maxText))); err != nil {
+		return text{}, err
+	}
 	b, err := io.ReadAll(io.LimitReader(f, maxText+1))
 	if err != nil {
 		return text{}, err

@@ -32,9 +32,8 @@ func (v *visit) print() error {
 	ctx, end := context.WithTimeout(v.R.Context(), patience)
 	defer end()
 	var jpeg []byte
-	var final bool
 	err = v.share.looks.Do(ctx, func() (err error) {
-		if jpeg, final, err = v.library.Print(ctx, v.at.Files(), path); err == nil {
+		if jpeg, err = v.library.FinalPrint(ctx, v.at.Files(), path); err == nil {
 			jpeg, err = veil.Bytes(jpeg) // whichever box has made it
 		}
 		return err
@@ -45,7 +44,7 @@ func (v *visit) print() error {
 	case err != nil:
 		return v.picture("image/svg+xml", gallery.Icon(path), false)
 	}
-	return v.picture("image/jpeg", jpeg, final)
+	return v.picture("image/jpeg", jpeg, true)
 }
 
 // large makes the picture for a whole screen.

@@ -40,7 +40,7 @@ func letIn(t *testing.T, k webdriver.Kind, cfg webdriver.Config) {
 	oak.box("oak")
 	ben := oak.person(k, "ben", cfg)
 	ben.joins(first.invite())
-	ben.isCalm("All yours is in 2 houses.")
+	ben.isCalm("Backed up in 2 houses.")
 	code := hill.gift(first)
 	hill.person(k, "clara", cfg).receives(code)
 	anna.sendsPhotos("mill-lane.local")

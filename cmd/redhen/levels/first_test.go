@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/api"
 	"redhen/appliance/status"
 	"redhen/cmd/redhen/child"
+	"redhen/images/layout"
 	"redhen/provision/ticket"
 )
 
@@ -52,7 +53,7 @@ func TestTheFirstReleaseStaysOutside(t *testing.T) {
 	t.Parallel()
 	old, now := buildFirst(t, "redhen"), build(t, "")
 	c := found(t, now, 1)
-	c.agree(2, c.boxes[0])
+	c.agree(layout.Level, c.boxes[0])
 	const image = "take the newest release"
 	c.prints(c.boxes[0], image, "invite", "box")
 	c.has(c.page(0, "/invite/box", url.Values{"friend": {"here"}}), image)

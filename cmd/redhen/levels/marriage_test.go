@@ -5,6 +5,8 @@ package levels
 import (
 	"fmt"
 	"testing"
+
+	"redhen/images/layout"
 )
 
 // Two circles become one only when no box of either is of the first release, and people are told which is.
@@ -13,7 +15,7 @@ func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
 	now := build(t, "")
 	mixed, fresh := found(t, buildFirst(t, "redhen"), 1), found(t, now, 1)
 	must(t, mixed.join(mixed.fresh(now), mixed.invite(0).Text))
-	fresh.agree(2, fresh.boxes...)
+	fresh.agree(layout.Level, fresh.boxes...)
 	look := func(c *circle, at int, ticket string) string {
 		brief, err := c.boxes[at].LookAtMarriage(t.Context(), ticket)
 		return fmt.Sprint(brief, err)
@@ -23,6 +25,6 @@ func TestAnOldBoxHoldsAMarriageUp(t *testing.T) {
 	mixed.has(look(mixed, 1, fresh.invite(0).Text), "A box of this circle is too old for that: box0")
 
 	mixed.runs(0, now)
-	mixed.agree(2, mixed.boxes...)
+	mixed.agree(layout.Level, mixed.boxes...)
 	mixed.has(look(mixed, 1, fresh.invite(0).Text), "Hens joins Hens", "will log in as keeper02")
 }

@@ -17,8 +17,11 @@ import (
 	"redhen/images/program/programtest"
 )
 
-// first is the release whose formats are level 1: boxes that have it may stay in circles for years.
-const first = "68d5f35"
+// The releases whose formats are levels 1 and 2. Boxes that have them may stay in circles for years.
+const (
+	first  = "68d5f35"
+	second = "581f3db"
+)
 
 // built has the programs of all tests.
 var built struct {
@@ -68,17 +71,20 @@ func build(t *testing.T, tags string) string {
 	return once("now"+tags, func(path string) { run(t, "..", "go", "build", "-ldflags=-s", "-tags", tags, "-o", path) })
 }
 
-// buildFirst builds redhen as it was then, from git, or "card" of testdata with its packages.
-func buildFirst(t *testing.T, command string) string {
+// buildFirst builds a command of the first release.
+func buildFirst(t *testing.T, command string) string { return buildOld(t, first, command) }
+
+// buildOld builds redhen as it was at a commit, from git, or "card" of testdata with its packages.
+func buildOld(t *testing.T, commit, command string) string {
 	t.Helper()
-	tree := once("tree", func(tree string) {
-		if out, err := exec.Command("git", "-C", "../../..", "archive", "--prefix=tree/", "-o", tree+".tar", first).CombinedOutput(); err != nil {
-			t.Fatalf("the release of level 1 is not in this clone: %v\n%s", err, out)
+	tree := once(commit, func(tree string) {
+		if out, err := exec.Command("git", "-C", "../../..", "archive", "--prefix="+commit+"/", "-o", tree+".tar", commit).CombinedOutput(); err != nil {
+			t.Fatalf("release %s is not in this clone: %v\n%s", commit, err, out)
 		}
 		run(t, built.dir, "tar", "-xf", tree+".tar")
 		must(t, os.CopyFS(filepath.Join(tree, "cmd", "card"), os.DirFS("testdata")))
 	})
-	return once("first-"+filepath.Base(command), func(path string) { run(t, tree, "go", "build", "-ldflags=-s", "-o", path, "./cmd/"+command) })
+	return once(commit+"-"+filepath.Base(command), func(path string) { run(t, tree, "go", "build", "-ldflags=-s", "-o", path, "./cmd/"+command) })
 }
 
 func codeOf(t *testing.T, program string) []byte {

@@ -84,6 +84,10 @@ func (l *load) alike(level uint64, boxes ...*child.Box) {
 			for shard, path := range stateFiles(b) {
 				s, err := c.readState(shard, path, mark)
 				other, second := seen[shard]
+				level := level
+				if shard != ident.CircleShard.String() {
+					level = min(level, catalog.Level) // not every level changes the format of spaces
+				}
 				switch {
 				case err != nil:
 					return err

@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/api"
 	"redhen/cmd/redhen/child"
+	"redhen/images/layout"
 	"redhen/images/program/programtest"
 )
 
@@ -47,7 +48,7 @@ func TestTheLastOldBoxIsUpgraded(t *testing.T) {
 	c.refuses(c.boxes[1].Config, old)
 	l.step(1, now)
 	l.isAt(c.boxes...)
-	l.alike(2, c.boxes...)
+	l.alike(layout.Level, c.boxes...)
 	c.sharesWith(0, 2)
 	c.sharesAnApp(0, 2)
 }
@@ -110,7 +111,7 @@ func TestAnOldBoxGetsTheReleaseAndComesHome(t *testing.T) {
 	l.goesOn(c.boxes...)
 	l.stop()
 	c.takesOver()
-	c.agree(2, c.boxes[0])
+	c.agree(layout.Level, c.boxes[0])
 	if !l.play(c.door(0, 1), "meanwhile/", true) {
 		t.Error("the house that went on does not serve")
 	}
@@ -154,7 +155,7 @@ func (l *load) step(i int, program string) {
 func (l *load) switched(boxes ...*child.Box) {
 	c := l.c
 	c.t.Helper()
-	c.agree(2, boxes...)
+	c.agree(layout.Level, boxes...)
 	want := files{
 		"Maße.txt": "Maße.txt", "Masse (2).txt": "Masse.txt", "Busse.txt": "Busse.txt", "Buße (2).txt": "Buße.txt",
 		"ılık.txt": "ılık.txt", "ilik.txt": "",
@@ -165,7 +166,7 @@ func (l *load) switched(boxes ...*child.Box) {
 		}
 	}
 	l.goesOn(boxes...)
-	l.alike(2, boxes...)
+	l.alike(layout.Level, boxes...)
 }
 
 // isBackTooOld starts a box that was given up with its old program: it serves by its journal, and is not let in.
@@ -194,7 +195,7 @@ func (l *load) comesHome(i int) {
 	must(c.t, c.asksHome(i, false).Approve(c.t.Context(), fmt.Sprint("box", i)))
 	c.safe(len(c.boxes))
 	l.isAt(c.boxes...)
-	l.alike(2, c.boxes...)
+	l.alike(layout.Level, c.boxes...)
 	list, err := c.boxes[0].List(c.t.Context(), keeper(i), "")
 	must(c.t, err)
 	names := map[string]string{} // by content

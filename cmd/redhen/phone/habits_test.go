@@ -86,7 +86,7 @@ func TestGermanAndLongNames(t *testing.T) {
 	if err := far.Join(t.Context(), join, func(api.Step) {}); err != nil {
 		t.Fatal(err)
 	}
-	p.visits(mill.URL(), "de-home", "/", "Alles von dir ist in 2 Häusern.")
+	p.visits(mill.URL(), "de-home", "/", "In 2 Häusern gesichert.")
 	p.visits(mill.URL(), "de-circle", "/circle", "Häuser")
 	p.visits(mill.URL(), "de-me", "/me", "Sprache")
 	p.open(mill.URL() + "/files")

@@ -20,7 +20,7 @@ func TestKeepersChange(t *testing.T) {
 	p := newPhone(t, "everybody", "")
 
 	p.is("ben", bens, oak)
-	p.sees("All yours is in 3 houses.")
+	p.sees("Backed up in 3 houses.")
 	p.open(oak.URL() + "/circle/help?who=anna")
 	p.sees("a keeper other than you")
 	p.fill("password", bens)

@@ -47,7 +47,7 @@ func TestTwoCirclesBecomeOne(t *testing.T) {
 	friend.sees("Welcome to Riverside", "Yours is anna2 now")
 	friend.look("marry-done")
 	friend.open(pond.URL() + "/")
-	friend.sees("You log in as anna2 now", "All yours is in 2 houses.")
+	friend.sees("You log in as anna2 now", "Backed up in 2 houses.")
 	friend.look("marry-home")
 
 	pond.burn(t)

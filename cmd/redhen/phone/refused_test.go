@@ -34,7 +34,7 @@ func TestTwoHousesRefuseAndTheThirdBurns(t *testing.T) {
 	p.sees("Your box still keeps the files of Clara")
 	mill.untilSpace(t, "emil", func(s status.Space) bool { return slices.Equal(s.Houses, []string{"Hill Farm"}) && len(s.Late) == 0 })
 	p.logsIn(oak, "clara", claras)
-	p.sees("All yours is in 2 houses.", "The copy at Mill Lane is removed on", "in 30 days", "Download everything")
+	p.sees("Backed up in 2 houses.", "The copy at Mill Lane is removed on", "in 30 days", "Download everything")
 	p.look("going-home")
 
 	hill.burn(t)

@@ -112,7 +112,7 @@ func TestMyRoomIsMine(t *testing.T) {
 	mill.saves(t, "anna", annas, "film4")
 	p.logsIn(mill, "anna", annas)
 	p.open(mill.URL() + "/circle")
-	p.sees("All yours is in 2 houses.", "Hill Farm has no room for a copy", "takes 30 MB")
+	p.sees("Backed up in 2 houses.", "Hill Farm has no room for a copy", "takes 30 MB")
 	p.look("circle-no-room")
 	if has, _ := hill.holds(t); has != had {
 		t.Errorf("the box had %d bytes, and has %d", had, has)
@@ -121,7 +121,7 @@ func TestMyRoomIsMine(t *testing.T) {
 	quay.joins(t, mill, "Quay", "dora")
 	until(t, "the copy has moved", func() bool { n, houses := hill.holds(t); return n == 0 && houses == 3 })
 	p.open(mill.URL() + "/circle")
-	p.sees("All yours is in 3 houses.", "complete in 3 houses (Mill Lane, Oak Street and Quay)")
+	p.sees("Backed up in 3 houses.", "complete in 3 houses (Mill Lane, Oak Street and Quay)")
 }
 
 // TestTheHenEatsFirst: Anna fills Ben's small disk from her house, and his own pictures are taken all the same.

@@ -150,9 +150,9 @@ func (p *phone) pairs(friend *phone, at *house) {
 	friend.tap("Go in")
 	friend.sees("Is everything safe?")
 	p.open(value[string](p, "location.origin") + "/")
-	p.sees("All yours is in 2 houses.")
+	p.sees("Backed up in 2 houses.")
 	p.look("home")
-	p.tap("All yours is in 2 houses.")
+	p.tap("Backed up in 2 houses.")
 	p.sees("Oak Street", "Diary")
 }
 
@@ -264,7 +264,7 @@ func (p *phone) goesOn(at *house, pictures []string) {
 	p.sends(pictures[20:])
 	p.sees("3 files are here", "Kept in one house, and on its way to the others.")
 	p.open(at.URL() + "/circle")
-	p.sees("All yours is in 2 houses.", "It does not answer where it was last.") // a house that is off for a moment alarms nobody
+	p.sees("Backed up in 2 houses.", "It does not answer where it was last.") // a house that is off for a moment alarms nobody
 	p.look("circle-fire")
 }
 

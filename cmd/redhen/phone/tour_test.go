@@ -59,7 +59,7 @@ func (p *phone) tours(at *house) {
 	p.sees("Found for “apple”")
 	p.look("files-found")
 	p.visits(base, "circle", "/circle", "Houses")
-	p.sees("All yours is in 2 houses.")
+	p.sees("Backed up in 2 houses.")
 	p.prints("circle-paper", 3)
 	p.visits(base, "gone", "/circle/gone?box=Oak%20Street", "Gone for good", "gone for good")
 	p.gives(base)

@@ -144,7 +144,7 @@ func (p *phone) isSafe(at *house) {
 			p.t.Fatalf("not settled: %v\n%s", err, child.Tell(r))
 		}
 	}
-	p.until(at.URL()+"/", "All yours is in 2 houses.")
+	p.until(at.URL()+"/", "Backed up in 2 houses.")
 }
 
 // writes stores a small text, wherever it is kept for now.

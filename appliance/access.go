@@ -1,0 +1,123 @@
+package appliance
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"redhen/appliance/account"
+	"redhen/appliance/api"
+	"redhen/appliance/dav"
+	"redhen/appliance/lan"
+	"redhen/appliance/status"
+	"redhen/appliance/words"
+	"redhen/provision/p2p/netaddr"
+)
+
+// ACCESS.md lists what each kind of credential may do. A test checks it against all routes.
+
+// scope is what a keeper's request needs.
+type scope int
+
+const (
+	mayRead   scope = iota // any password of the keeper, also that of an app
+	mayChange              // the password of the keeper's account
+)
+
+// keeperRoutes serves the part of the local API that the keeper of this box may use over the network.
+func (a *Appliance) keeperRoutes(mux *http.ServeMux) {
+	local, read, change := a.localDoor(), a.keepersOnly(mayRead), a.keepersOnly(mayChange)
+	for _, route := range []string{"GET /v1/status", "GET /v1/diary", "GET /v1/update"} {
+		mux.Handle(route, keepersDoor(read, local))
+	}
+	for _, route := range []string{"GET /v1/cards", "POST /v1/gifts", "GET /v1/disks", "POST /v1/disks", "POST /v1/update"} {
+		mux.Handle(route, keepersDoor(change, local))
+	}
+	monitoring := a.apiConfig()
+	monitoring.Box = func() api.Box {
+		b := a.About()
+		b.ClaimCode = "" // it would reset the keeper's password
+		return b
+	}
+	withoutCode := api.New(monitoring)
+	mux.Handle("GET /v1/box", keepersDoor(read, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if usesAppPassword(r) {
+			withoutCode.ServeHTTP(w, r)
+		} else {
+			local.ServeHTTP(w, r)
+		}
+	})))
+	mux.Handle("GET /metrics", keepersDoor(func(w http.ResponseWriter, r *http.Request) bool {
+		_, key, _ := r.BasicAuth()
+		return a.alarm.OpensFigures(key) || read(w, r)
+	}, status.Metrics(a.watch)))
+	if a.updater != nil {
+		mux.Handle("/update", a.updater.Door(change))
+	}
+}
+
+// keepersOnly returns a check that lets the keeper of this box through, by name and password. It
+// answers everybody else.
+func (a *Appliance) keepersOnly(needs scope) func(http.ResponseWriter, *http.Request) bool {
+	auth := dav.NewPasswords(a.accounts, account.Realm, nil)
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		who, err := auth.Authenticate(w.Header(), r)
+		if err != nil {
+			if needs == mayChange { // Digest knows only app passwords, and clients prefer it
+				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
+			}
+			dav.Refuse(w, words.For(r), err, "update.who")
+			return false
+		}
+		if me, ok := a.circle.Roster().Box(a.key.BoxID()); !ok || me.Keeper != who {
+			http.Error(w, words.For(r).Say("update.keeper"), http.StatusForbidden)
+			return false
+		}
+		// mutant: an app password administers the box
+		if needs == mayChange && usesAppPassword(r) {
+			http.Error(w, words.For(r).Say("update.app-password"), http.StatusForbidden)
+			return false
+		}
+		return true
+	}
+}
+
+// usesAppPassword reports whether an authenticated request came with an app password.
+func usesAppPassword(r *http.Request) bool {
+	_, password, basic := r.BasicAuth()
+	return !basic || account.IsDevicePassword(password)
+}
+
+// keepersDoor lets a keeper's program through, and no page of another site that has a
+// browser send what its keeper does not see.
+func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door http.Handler) http.Handler {
+	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if allowed(w, r) {
+			door.ServeHTTP(w, r)
+		}
+	}))
+}
+
+// inClearFromInternet reports whether a request came from the internet without encryption.
+// Computers at home may have public IPv6 addresses; those do not count.
+func inClearFromInternet(r *http.Request) bool {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	addr := from.Addr().Unmap()
+	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.Here().AtHome(addr)
+}
+
+// homeOnly refuses requests that come from the internet without encryption, except for /healthz.
+func homeOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// mutant: serve plain HTTP to the internet
+		if inClearFromInternet(r) && r.URL.Path != "/healthz" {
+			plainly(w, r, http.StatusForbidden, "refuse.plain-http")
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// PageRoutes returns the patterns of all pages, sorted.
+func (a *Appliance) PageRoutes() []string { return a.pages.Routes() }

@@ -1,0 +1,152 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"redhen/appliance/appliancetest"
+)
+
+// accessRow is one row of ACCESS.md.
+type accessRow struct{ patterns, cells []string }
+
+func readAccessTable(t *testing.T) (columns []string, rows []accessRow) {
+	text, err := os.ReadFile("../ACCESS.md")
+	must(t, err)
+	for line := range strings.Lines(string(text)) {
+		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
+		if strings.HasPrefix(line, "| routes") {
+			columns = cells[1:]
+		} else if strings.HasPrefix(line, "| `") {
+			rows = append(rows, accessRow{strings.Split(strings.Trim(cells[0], "`"), "` `"), cells[1:]})
+		}
+	}
+	return columns, rows
+}
+
+func (r accessRow) matches(method, path string) bool {
+	return slices.ContainsFunc(r.patterns, func(p string) bool {
+		p = strings.TrimPrefix(p, method+" ")
+		prefix, wild := strings.CutSuffix(p, "*")
+		return p == path || wild && strings.HasPrefix(path, prefix)
+	})
+}
+
+// allRoutes returns the pages of a box, the routes that the source of the API and of passkeys
+// names, and one request of each kind for the frontends that do their own routing.
+func allRoutes(t *testing.T, b *appliancetest.Box) []string {
+	routes := append(b.PageRoutes(), "GET /healthz", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
+		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
+		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
+		"GET /ocs/v2.php/core/getapppassword")
+	for _, pattern := range []string{"../*.go", "../api/*.go", "../passkey/*.go"} {
+		files, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+			source, err := os.ReadFile(name)
+			must(t, err)
+			for _, m := range regexp.MustCompile(`"((?:GET|POST|PUT|DELETE) /[^" ]*)"`).FindAllSubmatch(source, -1) {
+				routes = append(routes, string(m[1]))
+			}
+		}
+	}
+	slices.Sort(routes)
+	routes = slices.DeleteFunc(slices.Compact(routes), func(r string) bool { return r == "/" })
+	return append(routes, "DELETE /ocs/v2.php/core/apppassword") // last, because it ends the app passwords
+}
+
+func TestAccess_TableCoversAllRoutes(t *testing.T) {
+	columns, rows := readAccessTable(t)
+	inVillage(t, []string{"anna"}, func(v village, boxes []*appliancetest.Box) {
+		t, box := v.t, boxes[0]
+		appPassword := func(login string) string {
+			_, password, err := box.Circle().AddDevice(t.Context(), login, "Phone")
+			must(t, err)
+			return basicAuth(login, password)
+		}
+		metrics, err := box.Alarm().NewFiguresKey(t.Context(), accountIDAt(t, box, "anna"))
+		must(t, err)
+		authorization := map[string]string{
+			"app password": appPassword("robin"), "account password": basicAuth("robin", appliancetest.Password("robin")),
+			"keeper's app password": appPassword("anna"), "keeper's password": basicAuth("anna", appliancetest.Password("anna")),
+			"metrics password": basicAuth("prometheus", metrics),
+		}
+		session := box.LoggedIn("anna")
+		routes := allRoutes(t, box)
+		if len(routes) < 250 {
+			t.Fatalf("only %d routes were found", len(routes))
+		}
+		for n, route := range routes {
+			method, path, hasMethod := strings.Cut(route, " ")
+			if !hasMethod {
+				method, path = "GET", route
+			}
+			path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(strings.ReplaceAll(path, "{$}", ""), "x")
+			row := rows[slices.IndexFunc(rows, func(r accessRow) bool { return r.matches(method, path) })]
+			var anonymous appliancetest.Page
+			for i, column := range columns {
+				browser := box.Browser()
+				browser.From = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // wrong passwords slow one address down
+				if column == "browser session" {
+					if browser = session; method != "GET" && row.cells[i] != "no" {
+						continue // it would change the circle
+					}
+				}
+				got := browser.Do(method, path, nil, "Authorization", authorization[column], "Accept", "text/html", "Depth", "0")
+				if i == 0 {
+					anonymous = got
+				}
+				if wrong := judgeAccess(row.cells[i], column, got, anonymous); wrong != "" {
+					t.Errorf("%s with %s: %d at %s: %s", route, column, got.Status, got.Path, wrong)
+				}
+			}
+		}
+	})
+}
+
+// judgeAccess returns what is wrong with an answer, or nothing.
+func judgeAccess(cell, column string, got, anonymous appliancetest.Page) string {
+	askedToLogIn := got.Status == http.StatusUnauthorized || got.Path == "/login"
+	refused := askedToLogIn || got.Status == http.StatusForbidden || got.Status == http.StatusTooManyRequests
+	switch {
+	case got.Status == http.StatusInternalServerError:
+		return "an internal error"
+	case cell == "yes" && (askedToLogIn || got.Status == http.StatusForbidden && column != "browser session"):
+		return "want it let in"
+	case cell == "no" && !refused && !(got.Status == http.StatusNotFound && anonymous.Status == http.StatusNotFound):
+		return "want it refused"
+	case cell == "own" && column != "browser session" && (got.Status != anonymous.Status || got.Path != anonymous.Path):
+		return "the password makes a difference"
+	case column == "nobody" && strings.Contains(got.Body, "The person"):
+		return "it names a person"
+	}
+	return ""
+}
+
+func TestAccess_PlainHTTPFromTheInternetIsRefused(t *testing.T) {
+	inTwoCircles(t, func(t *testing.T, w *appliancetest.World) {
+		fresh, claimed := w.Box("oak", "Oak Street", w.Net.Spot()), ownCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.Spot())
+		for _, box := range []*appliancetest.Box{fresh, claimed} {
+			for _, from := range []string{"198.51.100.9", "2001:db8::9"} {
+				outside := box.Browser()
+				outside.From = netip.MustParseAddr(from)
+				for _, path := range []string{"/", "/login", "/claim", "/forgot", "/dav/bert/", "/status.php", "/metrics", "/~eggs/"} {
+					got := outside.Do("GET", path, nil, "Authorization", basicAuth("bert", appliancetest.Password("bert")))
+					if got.Status != http.StatusForbidden || !strings.Contains(got.Body, "unencrypted") {
+						t.Errorf("%s at %s from %s: %d", path, box.Name, from, got.Status)
+					}
+				}
+			}
+			if got := box.Browser().Get("/"); got.Status != http.StatusOK {
+				t.Errorf("%s at home: %d", box.Name, got.Status)
+			}
+		}
+	})
+}

@@ -1,0 +1,87 @@
+package circle
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/directory"
+)
+
+// Exposure is a credential that was made at a stolen box or was known to it.
+type Exposure struct {
+	directory.Origin
+	Owner  directory.Account
+	Stolen roster.Box
+	// Title is the name of the app password, passkey or box, if it has one.
+	Title string
+}
+
+// Exposures lists them, the newest first. It is empty where nothing was stolen.
+func (c *Circle) Exposures() (list []Exposure) {
+	_ = c.look(func(v directory.View) error { // a box without a circle has none
+		for _, o := range v.Exposures() {
+			e := Exposure{Origin: o, Title: o.Name}
+			e.Owner, _ = v.Account(o.Ref.Account)
+			e.Stolen, _ = v.Roster().Box(o.Box)
+			if b, ok := v.Roster().Box(ident.BoxID(o.Ref.ID)); ok {
+				e.Title = b.Name
+			}
+			if i := slices.IndexFunc(e.Owner.Passkeys, func(p directory.Passkey) bool { return bytes.Equal(p.ID, o.Ref.ID) }); i >= 0 {
+				e.Title = e.Owner.Passkeys[i].Name
+			}
+			list = append(list, e)
+		}
+		return nil
+	})
+	slices.SortStableFunc(list, func(a, b Exposure) int { return cmp.Compare(b.Time, a.Time) })
+	return list
+}
+
+// OlderAppPasswords counts the app passwords of an account that are older than the last theft, and
+// how many of those do not say where they were made.
+func (c *Circle) OlderAppPasswords(id ident.AccountID) (older, unknown int) {
+	_ = c.look(func(v directory.View) error { // a box without a circle has none
+		a, _ := v.Account(id)
+		for _, d := range a.Devices {
+			if !v.DigestExposed(id, d.ID) {
+				continue
+			}
+			older++
+			if _, ok := v.Origin(directory.CredentialRef{Kind: directory.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
+				unknown++
+			}
+		}
+		return nil
+	})
+	return older, unknown
+}
+
+// Review commits a keeper's decisions. The password must open the key by which they keep a box: a
+// thief who has reset that password cannot approve their own changes. A credential that has gone
+// meanwhile is skipped.
+func (c *Circle) Review(ctx context.Context, keeper, password string, decisions []directory.Review) error {
+	acc, err := c.Account(keeper)
+	if err != nil {
+		return err
+	}
+	key, err := c.cfg.Accounts.KeeperKey(ctx, acc.ID, password)
+	if err != nil {
+		return err
+	}
+	if kept, _ := c.Roster().KeeperKey(acc.ID); !kept.Equal(key.Public()) {
+		return ErrNotKeeper
+	}
+	for _, r := range decisions {
+		r.By = acc.ID
+		_, err := c.command(ctx, directory.Command{Review: &r})
+		if no, ok := errors.AsType[*RefusedError](err); err != nil && (!ok || no.Code != directory.Missing) {
+			return err
+		}
+	}
+	return nil
+}
