@@ -85,11 +85,13 @@ func readEntries(boot fs.FS) (all entries, err error) {
 	return all, nil
 }
 
-// generationOf reads an entry's version; of a broken one 0.
+// generationOf reads the first number of an entry's version, and returns 0 without one. systemd-boot
+// sorts by that number even if the rest of the line is damaged.
 func generationOf(content []byte) uint64 {
-	version, _ := strings.CutPrefix(string(versionLine.Find(content)), "version ")
-	return number(strings.TrimSpace(version))
+	return number(string(digits.Find(versionLine.Find(content))))
 }
+
+var digits = regexp.MustCompile(`[0-9]+`)
 
 func number(s string) uint64 {
 	if n, err := strconv.ParseUint(s, 10, 60); err == nil {

@@ -12,6 +12,7 @@ func FuzzTheNextReleaseComesFirst(f *testing.F) {
 	f.Add("redhen-b.conf", "version 2\nlinux /redhen/a/vmlinuz\n", false)
 	f.Add("REDHEN-7-A+2-1.CONF", "sort-key redhen\nversion 09\n\nlinux /redhen/a/vmlinuz\n", true)
 	f.Add("redhen-0012-a.conf", "version many\nversion 3\noptions x", true)
+	f.Add("redhen-7-a+2-1.conf", "sort-key redhen\nversion 09\xae2S\nlinux /redhen/a/vmlinuz\n", true)
 	f.Fuzz(func(t *testing.T, name, content string, later bool) {
 		m := entryName.FindStringSubmatch(name)
 		if m == nil || len(m[2]) > 15 || strings.Count(content, "version") > 1 || generationOf([]byte(content)) > 1e15 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/net/idna"
 	"golang.org/x/net/publicsuffix"
@@ -60,7 +61,7 @@ func clean(typed, circle string) (string, error) {
 
 // hostIn takes away what stands around a host in an address, and what came along when it was copied.
 func hostIn(typed string) string {
-	if len(typed) > maxTyped {
+	if len(typed) > maxTyped || !utf8.ValidString(typed) {
 		return ""
 	}
 	s := strings.TrimFunc(typed, func(r rune) bool {

@@ -235,6 +235,7 @@ func FuzzClean(f *testing.F) {
 	for typed := range typings() {
 		f.Add(typed)
 	}
+	f.Add("https://W\xdc\xdcggs.example")
 	f.Fuzz(func(t *testing.T, typed string) {
 		name, err := clean(typed, circle)
 		if again, _ := clean(name, circle); err == nil && (again != name || directory.CheckDomain(name) != nil) {
