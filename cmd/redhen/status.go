@@ -21,7 +21,7 @@ func (a *app) statusCommand() *cobra.Command {
 	var check bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Is everything safe?", Args: cobra.NoArgs,
-		Long: "Is everything safe? Which houses are there, whose files are where, and what is there to do?\nFor programs, \"safe\" of --json is \"yes\" while everything is in two houses or more; \"no\" when the last copy of several is left, or files are lost; else \"not yet\".\nWhatever else is not as it should be stands in \"faults\". Before a house may be switched off, \"deciding\" of each space is to be as large as \"deciders\".",
+		Long: "Is everything safe? Which houses are there, whose files are where, and what is there to do?\nFor programs, \"safe\" of --json is \"yes\" while two houses or more answer and have everything; \"no\" when the last copy of several is left, or files are lost; else \"not yet\".\nWhatever else is not as it should be stands in \"faults\". Before a house may be switched off, \"deciding\" of each space is to be as large as \"deciders\".",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := a.box().Status(cmd.Context())
 			if err != nil {

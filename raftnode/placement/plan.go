@@ -72,7 +72,7 @@ type Change struct {
 //
 // The circle shard goes to every active box. A space goes to as many boxes as it
 // wants copies: one of its owner's own, then one in each house, the others where there
-// is room. What is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box is
+// is room. Only Rebalance moves copies to spread the load. Here, what is placed stays, unless its box is no longer Active, the keeper refuses the owner, the box is
 // short of room and another has more (of another house, or of its own), or another house gains a first copy by
 // it. A refused copy stays beside the others until two willing houses have all of the space, or its notice is over
 // and one other house has. The last ones go when all notices are over, and no box takes the space.
