@@ -125,7 +125,7 @@ night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode
 
 night-scenarios: ## Simulate a whole day, every kind of disk damage, and rare circle splits
-	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/card
+	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/card ./images/datadisk
 
 night-race: ## Run the slower tests under the race detector, too
 	$(RACE) -tags long $(call tagged,(!race \|\| )?long,raftnode appliance provision) ./cmd/redhen

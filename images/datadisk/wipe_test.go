@@ -1,0 +1,53 @@
+//go:build night
+
+package datadisk
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// It needs root, to mount a real ext4.
+func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
+	image, card := filepath.Join(t.TempDir(), "card"), t.TempDir()
+	state := filepath.Join(card, "state")
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(name string, args ...string) {
+		t.Helper()
+		if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", name, err, out)
+		}
+	}
+	// after mounts the card for a step, and reports whether the key and the photo can then be read on it.
+	after := func(step func()) (key, photo bool) {
+		t.Helper()
+		run("mount", "-o", "loop", image, card)
+		func() {
+			defer run("umount", card)
+			step()
+		}()
+		raw, err := os.ReadFile(image)
+		check(err)
+		return bytes.Contains(raw, []byte("SECRET KEY")), bytes.Contains(raw, []byte("SECRET PHOTO"))
+	}
+	run("mkfs.ext4", "-q", "-b", "4096", image, "64M")
+	after(func() {
+		check(os.MkdirAll(filepath.Join(state, "chunks"), 0o700))
+		check(os.WriteFile(filepath.Join(state, "key"), []byte("SECRET KEY"), 0o600))
+		check(os.WriteFile(filepath.Join(state, "chunks", "a"), bytes.Repeat([]byte("SECRET PHOTO"), 2<<20), 0o600))
+	})
+	if key, photo := after(func() { check(RemoveState(state)) }); key || !photo {
+		t.Errorf("after the removal: key readable %t, photo readable %t", key, photo)
+	}
+	if key, photo := after(func() { check(WipeFreeSpace(card)) }); key || photo {
+		t.Errorf("after the wipe: key readable %t, photo readable %t", key, photo)
+	}
+}
