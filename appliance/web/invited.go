@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/budget"
 	"redhen/appliance/web/page"
 	"redhen/provision/pair"
 	"redhen/provision/qr"
@@ -149,7 +150,9 @@ func (q *request) formWithPhoto() (values map[string]string, text string, err er
 			return values, text, err // the end, or as far as it came
 		}
 		if part.FileName() != "" {
-			text, err = qr.Decode(part)
+			if err = budget.Reserve(q.R.Context(), budget.Total); err == nil { // a photo and its pixels
+				text, err = qr.Decode(part)
+			}
 			continue
 		}
 		room -= fieldOf(part, values, room)

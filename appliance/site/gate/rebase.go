@@ -3,7 +3,9 @@ package gate
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/binary"
 	"io"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -16,9 +18,11 @@ const maxRebased = 4 << 20
 // stylesheets ask for from the top, such as /style.css, leads to the top of the site and not of the box.
 type rebased struct {
 	http.ResponseWriter
-	base string
-	head bool
-	foot string // ends every page
+	// reserve asks for memory. Without it, the answer goes out as it is.
+	reserve func(bytes int64) error
+	base    string
+	head    bool
+	foot    string // ends every page
 
 	status  int                         // zero until it is known
 	rewrite func([]byte, string) []byte // nil: bytes go straight out
@@ -58,12 +62,17 @@ func (w *rebased) page(text []byte, base string) []byte {
 // Write implements http.ResponseWriter.
 func (w *rebased) Write(b []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	if w.rewrite != nil && len(w.held)+len(b) <= maxRebased {
+	if w.rewrite != nil && w.mayHold(len(w.held)+len(b)) {
 		w.held = append(w.held, b...)
 		return len(b), nil
 	}
 	w.release()
 	return w.ResponseWriter.Write(b)
+}
+
+// mayHold reports whether there is memory to rewrite a text of that size.
+func (w *rebased) mayHold(size int) bool {
+	return size <= maxRebased && w.reserve(4*int64(size)) == nil
 }
 
 // FlushError is for http.ResponseController. What has to go out at once goes as it is.
@@ -93,7 +102,7 @@ func (w *rebased) finish() {
 	case "":
 		w.held = w.rewrite(w.held, w.base)
 	case "gzip":
-		if plain, ok := unpack(w.held); ok {
+		if plain, ok := w.unpack(); ok {
 			if changed := w.rewrite(plain, w.base); !bytes.Equal(changed, plain) {
 				w.held = pack(changed)
 			}
@@ -103,13 +112,17 @@ func (w *rebased) finish() {
 	w.release()
 }
 
-func unpack(packed []byte) ([]byte, bool) {
-	r, err := gzip.NewReader(bytes.NewReader(packed))
+func (w *rebased) unpack() ([]byte, bool) {
+	r, err := gzip.NewReader(bytes.NewReader(w.held))
 	if err != nil {
 		return nil, false
 	}
-	plain, err := io.ReadAll(io.LimitReader(r, maxRebased+1))
-	return plain, err == nil && len(plain) <= maxRebased
+	size := int(binary.LittleEndian.Uint32(w.held[len(w.held)-4:]) & math.MaxInt32) // ISIZE of RFC 1952
+	if !w.mayHold(size) {
+		return nil, false
+	}
+	plain, err := io.ReadAll(io.LimitReader(r, int64(size)+1))
+	return plain, err == nil && len(plain) == size
 }
 
 func pack(plain []byte) []byte {

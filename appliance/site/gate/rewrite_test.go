@@ -43,7 +43,7 @@ func TestAnAnswerStaysSealedAndWhole(t *testing.T) {
 		{"text/html", "", large, large},
 	} {
 		rec := httptest.NewRecorder()
-		w, body := &rebased{ResponseWriter: rec, base: base}, []byte(c.body)
+		w, body := &rebased{ResponseWriter: rec, base: base, reserve: func(int64) error { return nil }}, []byte(c.body)
 		if c.encoding != "" {
 			body = pack(body)
 		}
@@ -55,7 +55,7 @@ func TestAnAnswerStaysSealedAndWhole(t *testing.T) {
 		w.finish()
 		got, h := rec.Body.Bytes(), rec.Result().Header
 		if c.encoding != "" {
-			got, _ = unpack(got)
+			got, _ = (&rebased{held: got, reserve: w.reserve}).unpack()
 		}
 		if string(got) != c.want || rec.Code != http.StatusOK || h.Get("Content-Security-Policy") != sandbox || h.Get("Set-Cookie") != "" {
 			t.Errorf("%s %s: got %.60q with %v", c.kind, c.encoding, got, h)

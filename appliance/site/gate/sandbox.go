@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/budget"
 	"redhen/appliance/cookie"
 	"redhen/appliance/link"
 	"redhen/appliance/site"
@@ -115,6 +116,7 @@ func (k *knock) admit() {
 		top := Path(k.site.Name)
 		v := site.Visit{Base: top + k.ownPass(), Draft: k.draft(), Ask: top + passed(askPass)}
 		w := &rebased{ResponseWriter: k.w, base: v.Base, head: k.r.Method == http.MethodHead}
+		w.reserve = func(size int64) error { return budget.Reserve(k.r.Context(), size) }
 		if v.Draft {
 			v.Ask, w.foot = DraftPath(k.site.Name), k.draftNotice()
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"redhen/appliance/budget"
 	"redhen/appliance/site"
 	"redhen/appliance/space"
 	"redhen/provision/ident"
@@ -67,6 +68,13 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request, v site.Visit) (in 
 	}
 	if no := s.paces.admit(r, v, s.cfg.Now()); no != nil {
 		return in, no
+	}
+	size := int64(maxSize(v))
+	if r.ContentLength >= 0 {
+		size = min(size, r.ContentLength)
+	}
+	if err := budget.Reserve(r.Context(), 4*size); err != nil {
+		return in, troubled(v, err)
 	}
 	control := http.NewResponseController(w)
 	control.SetReadDeadline(time.Now().Add(sendPatience)) // not every door has deadlines
