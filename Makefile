@@ -52,7 +52,7 @@ help: ## Show this list
 
 ##@ Default tests: only Go is needed
 
-test: ## Run the unit tests and the simulated circles
+test: ## Run the unit tests and the simulated circles (6 minutes on two cores)
 	$(GO) test ./...
 
 ##@ The steps that .ci/run adds: most need root and "make setup"
@@ -87,7 +87,7 @@ race: ## Run the default tests under the race detector
 long: ## Run the slower tests, four quick mutants and 20 power cuts
 	GOGC=400 $(GO_TEST) -tags long $(call tagged,long,raftnode appliance board images provision) ./cmd/redhen
 
-seeds: ## Run 201 random simulations; STORY=TestRandomRot SEED=7 replays one, SEEDS=N runs N each
+seeds: ## Run 201 random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
 	cd raftnode && ../$(OUT)/seeded.test -test.list '^$(or $(STORY),Test(Random|Seed).*)$$' | grep . | $(SIMULATE) xargs -P $$(nproc) -I STORY \
 	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)

@@ -69,7 +69,12 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		robin.opens("/").says("Check your account", "“Burner” was made there and no longer works", "Your password was last set there")
 
 		anna := v.logsIn(mill, "anna")
-		anna.opens("/").says("Review what came from the stolen box", "2 accounts, passwords or links")
+		anna.opens("/").says("Review what came from the stolen box", "2 accounts, passwords or links", "Choose a new, long password")
+		must(t, oak.Circle().SetPassword(ctx, "cleo", appliancetest.Password("cleo"), "one that the thief has no hash of"))
+		stolen, _ := oak.Circle().Roster().Box(elm.ID())
+		if oak.Circle().AtRisk(accountIDAt(t, oak, "cleo"), stolen).Password {
+			t.Error("a password that was chosen after the theft is at risk")
+		}
 		var form []string
 		for _, m := range regexp.MustCompile(`name="(r[^"]*)" value="revoke"`).FindAllStringSubmatch(anna.opens("/circle/review").Body, -1) {
 			form = append(form, m[1], "revoke")

@@ -34,6 +34,10 @@ func (c *Circle) Exposures() (list []Exposure) {
 			if i := slices.IndexFunc(e.Owner.Passkeys, func(p directory.Passkey) bool { return bytes.Equal(p.ID, o.Ref.ID) }); i >= 0 {
 				e.Title = e.Owner.Passkeys[i].Name
 			}
+			if o.Ref.Kind == directory.CredLink {
+				l, _ := v.Link([32]byte(o.Ref.ID))
+				e.Time = l.Created
+			}
 			list = append(list, e)
 		}
 		return nil
@@ -42,23 +46,41 @@ func (c *Circle) Exposures() (list []Exposure) {
 	return list
 }
 
-// OlderAppPasswords counts the app passwords of an account that are older than the last theft, and
-// how many of those do not say where they were made.
-func (c *Circle) OlderAppPasswords(id ident.AccountID) (older, unknown int) {
+// AtRisk is what an account still has from before the last theft.
+type AtRisk struct {
+	// Password is true unless it is known to have been changed since. The thief has its hash.
+	Password bool
+	// AppPasswords counts them, and UnknownOrigin those that do not say where they were made.
+	AppPasswords, UnknownOrigin int
+	// Links counts the share links, whose keys the thief has.
+	Links int
+}
+
+// AtRisk returns that for an account and a stolen box.
+func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
 	_ = c.look(func(v directory.View) error { // a box without a circle has none
+		set, _ := v.Origin(directory.CredentialRef{Kind: directory.CredPassword, Account: id})
+		risk.Password = set.Roster < stolen.Rev
 		a, _ := v.Account(id)
 		for _, d := range a.Devices {
 			if !v.DigestExposed(id, d.ID) {
 				continue
 			}
-			older++
+			risk.AppPasswords++
 			if _, ok := v.Origin(directory.CredentialRef{Kind: directory.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
-				unknown++
+				risk.UnknownOrigin++
+			}
+		}
+		for _, s := range v.SpacesOf(id) {
+			for _, l := range v.Links(s.ID) {
+				if l.By == id && l.Created <= stolen.Until && !l.Over(c.cfg.Now().UnixMilli()) {
+					risk.Links++
+				}
 			}
 		}
 		return nil
 	})
-	return older, unknown
+	return risk
 }
 
 // Review commits a keeper's decisions. The password must open the key by which they keep a box: a

@@ -216,7 +216,8 @@ func (k Kept) row(w *words.Words, all string) Calm {
 		return c
 	case k.Waking && len(k.lastKnown()) > 1:
 		last := k.lastKnown()
-		return line(DashedEgg, "calm.waking", "n", len(last), "at", w.When(newestOf(last), k.Now))
+		return line(DashedEgg, "calm.waking", "n", len(last), "at", w.When(newestOf(last), k.Now)).
+			with(strings.TrimSpace(k.offlineNote(w, s) + " " + w.Say("calm.waking.note")))
 	case n == 1 && k.Wanted > 1 && len(s.had) > 0 && s.dead == len(s.had):
 		c := line(RedEgg, "calm.last", "house", s.whole[0].House)
 		if c.Do = DoHelp; !k.Keeper {

@@ -36,7 +36,7 @@ func TestTheCalmLine(t *testing.T) {
 		{"a loss of photos", with(three, func(k *Kept) { k.Lost, k.LostPhotos = 3, true }), Calm{RedEgg, "3 photos are lost.", "", DoSeeLost, 3}},
 		{"a loss that nobody counted", with(three, func(k *Kept) { k.Lost = Some }), Calm{RedEgg, "Some files are lost.", "", DoSeeLost, 3}},
 		{"just started, heard none", with(kept(here(0), silent("Oak Street", 5*time.Hour), silent("Elm Road", 2*time.Hour)), func(k *Kept) { k.Waking = true }),
-			Calm{DashedEgg, "All yours was in 2 houses at 10:00.", "", "", 1}},
+			Calm{DashedEgg, "All yours was in 2 houses at 10:00.", "Oak Street and Elm Road have been offline since 07:00. Newer changes may be missing here.", "", 1}},
 		{"the last of two, the other burnt", kept(here(0), gone("Oak Street")), Calm{RedEgg, "All yours is in one house only: Mill Lane.", "", DoHelp, 1}},
 		{"the last of two, the other away for a week", kept(here(0), silent("Oak Street", 7*day)), Calm{RedEgg, "All yours is in one house only: Mill Lane.", "", DoHelp, 1}},
 		{"the last of three, one burnt and one away since yesterday", kept(here(0), gone("Elm Road"), silent("Oak Street", 25*time.Hour)),

@@ -208,16 +208,16 @@ func (r Report) Broken(name string) []string {
 // everything is the calm line about everybody's files: that about whoever's are kept worst.
 func (r Report) everything(w *words.Words, keeper bool) Calm {
 	all, worst, at := w.Say("calm.everything"), Calm{}, -1
-	broken := 0
+	broken, unsent := 0, 0
 	for _, k := range r.kept {
-		broken += len(k.broken)
+		broken, unsent = broken+len(k.broken), unsent+k.Unsent
 	}
 	if broken > 0 {
 		return Kept{Lost: broken}.Calm(w, all)
 	}
 	var lines []Calm
 	for i, k := range r.kept {
-		k.Keeper = keeper
+		k.Keeper, k.Unsent = keeper, unsent
 		line := k.Calm(w, all)
 		if lines = append(lines, line); at < 0 || line.worse(worst) {
 			worst, at = line, i

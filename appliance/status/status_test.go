@@ -53,7 +53,7 @@ func TestEverythingInOneSentence(t *testing.T) {
 		{"one of three away", later(away(whole(3), 2), three), Yes, "Backed up in 2 houses. Mill Lane has been offline since 10:00."},
 		{"one of two away", later(unled(away(whole(2), 2)), two), NotYet, "Only one copy can be reached right now, here. Mill Lane has been offline since 10:00."},
 		{"one of two burnt", later(burnt, two), No, "Everything is in one house only: Oak Street."},
-		{"just started, and nobody answers", started, NotYet, "Everything was in 2 houses at 11:00."},
+		{"just started, and nobody answers", started, NotYet, "Everything was in 2 houses at 11:00. Mill Lane has been offline since 10:00. Newer changes may be missing here."},
 		{"a copy is behind", later(edit(behind), three), Yes, "Backed up in 2 houses. A third house is being filled."},
 		{"a fresh copy has no say", edit(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), Yes, "Backed up in 3 houses."},
 		{"a third copy is not there yet", edit(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), Yes, "Backed up in 2 houses."},

@@ -36,7 +36,7 @@ func TestWhereIsThisFile(t *testing.T) {
 	has(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
 	w.away[boxKey(3).BoxID()] = true
 	body, _ = b.get("/files/ada/hens.txt")
-	has(t, body, "Everything here is in 2 of 3 houses so far", "Hill Farm", "is not in reach")
+	has(t, body, "Everything here is in 2 houses", "Offline houses are not counted.", "Hill Farm", "is not in reach")
 }
 
 func TestNoOtherPageSendsAPiece(t *testing.T) {

@@ -28,7 +28,7 @@ func TestHousesAreCountedUp(t *testing.T) {
 	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	w.away[boxKey(2).BoxID()] = true
-	has(t, b.liveOnce("/live/kept/ada"), "data: ", "Everything here is in 1 of 2 houses so far: Mill Lane.")
+	has(t, b.liveOnce("/live/kept/ada"), "data: ", "Everything here is in one house: Mill Lane. Offline houses are not counted.")
 	has(t, b.liveOnce("/live/where/ada/hens.txt"), "is not in reach", `class="egg"`)
 	clear(w.away)
 	has(t, b.liveOnce("/live/kept/ada"), "Everything here is in 2 houses")

@@ -85,7 +85,9 @@ func tellReport(w io.Writer, r status.Report) {
 	for _, f := range r.Told(true) {
 		todo = append(todo, faultLines(f)...)
 	}
-	if len(todo) == 0 {
+	if len(todo) == 0 && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Reached.How == status.Away }) {
+		todo = []string{"Nothing yet. If a house stays offline, advice follows here."}
+	} else if len(todo) == 0 {
 		todo = []string{"Nothing."}
 	}
 	answer(w, "What is there to do?", todo...)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"redhen/appliance/album"
@@ -108,6 +109,8 @@ func (p place) kept(s status.Space) string {
 		return p.Say("kept.waiting", "n", s.Waiting)
 	case len(s.Houses) == 0:
 		return p.Say("kept.none")
+	case slices.ContainsFunc(s.Late, func(l status.Late) bool { return l.Away }):
+		return p.Say("kept.houses", "n", len(s.Houses), "houses", p.Words.List(s.Houses)) + " " + p.Say("kept.offline")
 	case len(s.Houses) < s.Possible:
 		return p.Say("kept.growing", "n", len(s.Houses), "all", s.Possible, "houses", p.Words.List(s.Houses))
 	}

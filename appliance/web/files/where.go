@@ -47,8 +47,12 @@ func (p place) where() (b whereBody) {
 		return b
 	}
 	s, ok := r.Space(p.space)
-	if b.Words = p.kept(s); !ok || !s.Known {
+	if b.Words = p.kept(s); !ok {
 		b.Words = p.Say("kept.unknown")
+		return b
+	} else if !s.Known { // without a leader, the status line knows most
+		line := r.Mine(p.Words, p.space, false)
+		b.Words = strings.TrimSpace(line.Text + " " + line.Note)
 		return b
 	}
 	b.Known, b.Growing, b.Ending = true, !s.Complete(), s.Ending

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/status"
 	"redhen/appliance/web/page"
 	"redhen/provision/ident"
+	"redhen/provision/roster"
 	"redhen/raftnode/directory"
 )
 
@@ -34,9 +35,9 @@ type Losses interface {
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
 	// Instead returns who signs that for the keeper of this box, if that one has lost their word.
 	Instead() (s circle.Signers, needed bool)
-	// Exposures, OlderAppPasswords and Review are about what a stolen box made or knew.
+	// Exposures, AtRisk and Review are about what a stolen box made or knew.
 	Exposures() []circle.Exposure
-	OlderAppPasswords(id ident.AccountID) (older, unknown int)
+	AtRisk(ident.AccountID, roster.Box) circle.AtRisk
 	Review(ctx context.Context, keeper, password string, decisions []directory.Review) error
 	// KeeperKey opens a keeper's key, with which they sign.
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)

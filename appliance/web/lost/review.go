@@ -35,7 +35,7 @@ func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
 		kind, name := strconv.Itoa(int(e.Ref.Kind)), page.FullName(e.Owner)
 		it := reviewItem{Field: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), When: q.When(time.UnixMilli(e.Time))}
 		if e.Ref.Kind == directory.CredLink {
-			it.Field, it.When = "r"+kind+"-"+string(e.Ref.Account), ""
+			it.Field, it.When = "r"+kind+"-"+string(e.Ref.Account), q.Say("review.links.hint", "name", name, "when", it.When)
 		}
 		i := slices.IndexFunc(items, func(o reviewItem) bool { return o.Field == it.Field })
 		if i < 0 {
@@ -48,7 +48,7 @@ func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
 		case e.Ref.Kind == directory.CredBox:
 			items[i].GonePath = "/circle/gone?box=" + url.QueryEscape(string(e.Ref.ID))
 		case e.Ref.Kind != directory.CredAccount || !keeps: // a keeper's box has to go first
-			items[i].Revoke = q.Say("review.revoke." + kind)
+			items[i].Revoke = q.Say("review.revoke."+kind, "n", len(items[i].refs))
 		}
 	}
 	return items
@@ -108,31 +108,40 @@ func (p *Pages) TheftNotices(q *page.Request) (list []Notice) {
 	if n := len(p.reviewItems(q)); n > 0 && q.IsKeeper() {
 		list = append(list, Notice{"review " + string(last.ID), q.Say("review.title"), q.Say("review.call", "n", n), ReviewPath, q.Say("review.button")})
 	}
-	if text := p.ownExposures(q); text != "" && q.Now().Sub(time.UnixMilli(last.Until)) < status.StolenTold {
-		house, _ := r.House(last.House)
+	if q.Now().Sub(time.UnixMilli(last.Until)) >= status.StolenTold {
+		return list
+	}
+	house, _ := r.House(last.House)
+	risk := p.Losses.AtRisk(q.Who.Account, last)
+	if text := p.ownExposures(q, risk); text != "" {
 		head := q.Say("theft.head", "place", q.Words.Place(last.Name, house.Name))
 		list = append(list, Notice{"theft " + string(last.ID), head, text, "/me", q.Say("theft.button")})
+	}
+	if risk.Links > 0 {
+		list = append(list, Notice{"links " + string(last.ID), q.Say("theft.links.head"), q.Say("theft.links", "n", risk.Links), "/links", q.Say("theft.links.button")})
 	}
 	return list
 }
 
 // ownExposures says what was revoked of the reader's, and what they should check.
-func (p *Pages) ownExposures(q *page.Request) string {
+func (p *Pages) ownExposures(q *page.Request, risk circle.AtRisk) string {
 	own := map[directory.Credential][]string{}
 	for _, e := range slices.DeleteFunc(p.Losses.Exposures(), func(e circle.Exposure) bool { return e.Ref.Account != q.Who.Account }) {
 		own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
 	}
 	var said []string
-	for _, kind := range []directory.Credential{directory.CredAppPassword, directory.CredPassword, directory.CredPasskey, directory.CredLink} {
+	if risk.Password && len(own[directory.CredPassword]) == 0 {
+		said = append(said, q.Say("theft.own.password"))
+	}
+	for _, kind := range []directory.Credential{directory.CredAppPassword, directory.CredPassword, directory.CredPasskey} {
 		if titles := own[kind]; len(titles) > 0 {
 			said = append(said, q.Say("theft.own."+strconv.Itoa(int(kind)), "n", len(titles), "titles", q.Words.List(titles)))
 		}
 	}
-	older, unknown := p.Losses.OlderAppPasswords(q.Who.Account)
-	if unknown > 0 {
+	if risk.UnknownOrigin > 0 {
 		said = append(said, q.Say("theft.own.unknown"))
 	}
-	if older > 0 {
+	if risk.AppPasswords > 0 {
 		said = append(said, q.Say("theft.own.digest"))
 	}
 	return strings.Join(said, " ")

@@ -49,6 +49,8 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	own := l.files()
 
 	loses(2, "Only one copy can be reached right now")
+	c.put(1, "alone.txt", 4, 100)
+	c.await(1, "the write is counted", func(r status.Report) bool { return strings.Contains(r.Sentence, "One change is not backed up yet") })
 	c.wait("the check fails", func(ctx context.Context) error {
 		out, err := exec.CommandContext(ctx, os.Getenv(child.ProgramVariable), "--state", c.boxes[1].Dir, "status", "--check").CombinedOutput()
 		if _, failed := errors.AsType[*exec.ExitError](err); !failed || strings.Contains(string(out), "safe: yes") {
