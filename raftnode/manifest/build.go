@@ -167,9 +167,13 @@ func (b *builder) list(ctx context.Context) error {
 
 // readUpTo fills buf as far as r goes.
 func readUpTo(r io.Reader, buf []byte) ([]byte, error) {
-	n, err := io.ReadFull(r, buf)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		err = nil
+	for n := 0; n < len(buf); { // not io.ReadFull, whose io.ErrUnexpectedEOF could also be r's own
+		read, err := r.Read(buf[n:])
+		if n += read; err == io.EOF {
+			return buf[:n], nil
+		} else if err != nil {
+			return buf[:n], err
+		}
 	}
-	return buf[:n], err
+	return buf, nil
 }
