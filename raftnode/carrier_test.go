@@ -65,7 +65,8 @@ func TestTheThirdCopyIsMadeWhileTheSecondIs(t *testing.T) {
 			w.Errorf("at the answer the third house has %d chunks of 8", n)
 		}
 		until(w.T, w.ctx, "hill has it", func() bool { return has(w.hill) == 8 })
-		if oak, mill := w.sent(w.oak)-before, w.sent(w.mill); oak > 8.1 || mill > 8.5 {
+		// No chunk is sent twice. Once the name is committed, hill may fetch the last one from oak.
+		if oak, mill := w.sent(w.oak)-before, w.sent(w.mill); oak > 9.1 || oak+mill > 16.5 {
 			w.Errorf("of 8 chunks oak sent %.1f, mill %.1f", oak, mill)
 		}
 	})

@@ -1,6 +1,8 @@
 package p2p
 
 import (
+	"io"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"redhen/provision/ident"
@@ -36,13 +39,10 @@ func TestABoxIsReachedByAnyClock(t *testing.T) {
 					defer box.Close()
 					box.guests.addPartner(friend.Self()) // the ticket names it
 					box.guests.addPartner(boxID(other))
-					if err := connect(t, box, to, way); err != nil {
+					if err := greet(t, box, to, way); err != nil {
 						t.Errorf("not linked: %v", err)
 					}
-					if said, _ := box.h.Peerstore().GetProtocols(to); len(said) == 0 {
-						t.Error("the friend refuses the box")
-					}
-					if err := connect(t, box, other, way); !isMismatch(err) {
+					if err := greet(t, box, other, way); !isMismatch(err) {
 						t.Errorf("another key is taken for the friend's: %v", err)
 					}
 				})
@@ -51,10 +51,25 @@ func TestABoxIsReachedByAnyClock(t *testing.T) {
 	}
 }
 
-// connect dials at once: a bubble's time stands still while anybody waits for a socket.
-func connect(t *testing.T, h *Host, to peer.ID, way ma.Multiaddr) error {
-	ctx := network.WithSimultaneousConnect(t.Context(), true, "no timers")
-	return h.h.Connect(ctx, peer.AddrInfo{ID: to, Addrs: []ma.Multiaddr{way}})
+// greet connects, and waits for the first bytes that the other side sends on a stream. It uses the
+// transport directly: the swarm dials on a timer, and the timers of a bubble may not fire while
+// anybody waits for a socket.
+func greet(t *testing.T, h *Host, to peer.ID, way ma.Multiaddr) error {
+	conn, err := h.h.Network().(*swarm.Swarm).TransportForDialing(way).Dial(t.Context(), way, to)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	s, err := conn.OpenStream(t.Context())
+	if err != nil {
+		return err
+	}
+	defer s.Reset()
+	if _, err := io.WriteString(s, "\x13/multistream/1.0.0\n"); err != nil {
+		return err
+	}
+	_, err = s.Read(make([]byte, 1))
+	return err
 }
 
 func isMismatch(err error) bool {
@@ -68,14 +83,23 @@ func TestAFriendRelaysByAnyClock(t *testing.T) {
 			friend, key, now := testHost(t, Config{}), newKey(t), time.Now()
 			friend.guests.set([]ident.BoxID{friend.Self(), key.BoxID()})
 			run(t, friend)
-			to, at := mustPeer(friend.Self()), netaddr.QUIC(friend.Addrs()[0])
+			to := mustPeer(friend.Self())
+			boxAt, connected := make(chan ma.Multiaddr), make(chan error)
+			go func() { // the friend dials, because its timers fire: see greet
+				connected <- friend.h.Connect(t.Context(), peer.AddrInfo{ID: mustPeer(key.BoxID()), Addrs: []ma.Multiaddr{<-boxAt}})
+			}()
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(time.Until(clock))
 				box := testHost(t, Config{Key: key})
 				defer box.Close()
 				box.guests.addPartner(friend.Self())
-				if err := connect(t, box, to, at); err != nil {
+				box.guests.serving.Store(true)
+				boxAt <- netaddr.QUIC(box.Addrs()[0])
+				if err := <-connected; err != nil {
 					t.Fatal(err)
+				}
+				for box.h.Network().Connectedness(to) != network.Connected { // the box accepts a moment later
+					runtime.Gosched()
 				}
 				if until, err := box.reserve(t.Context(), peer.AddrInfo{ID: to}); err != nil || time.Until(until) != reservedFor {
 					t.Errorf("reserved until %v: %v", until, err)

@@ -32,7 +32,15 @@ type address struct {
 func newAddress(t testing.TB, to *child.Box) *address {
 	a := &address{}
 	a.leadTo(to)
-	a.Server = httptest.NewServer(&httputil.ReverseProxy{Rewrite: a.pass, ModifyResponse: a.passBack, ErrorLog: log.New(io.Discard, "", 0)})
+	proxy := &httputil.ReverseProxy{Rewrite: a.pass, ModifyResponse: a.passBack, ErrorLog: log.New(io.Discard, "", 0)}
+	a.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Otherwise the server closes the request's body when the answer begins. If the proxy has
+		// not yet read that body's end, it drops its connection in the middle of the answer.
+		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {
+			t.Error(err)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
 	t.Cleanup(a.Close)
 	return a
 }

@@ -148,7 +148,7 @@ func TestOneByteOfTheListFlips(t *testing.T) {
 	file := flipWhere(t, filepath.Join(c.boxes[1].Dir, "shards", "*.db"), []byte("a name that is easily found 07.txt"))
 	c.start(1)
 	c.wantFault(1, status.CodeListMended, "The list of the files of Mia had gone bad on the disk of finch, and was made whole again. "+
-		"Nothing is lost. It is mended already. If this comes back often, replace the card or disk of finch.")
+		"This by itself loses nothing. It is mended already. If this comes back often, replace the card or disk of finch.")
 	c.start(0)
 	c.start(2)
 	c.awaitSafe(1)
