@@ -183,6 +183,6 @@ func (q *request) presence() error {
 		q.Redirect("/login")
 		return nil
 	}
-	q.Tell("/", q.newPassword(q.Say("reset.done")))
+	q.Tell("/", q.newPassword(q.Say("reset.done", "login", login)))
 	return nil
 }

@@ -2,6 +2,10 @@ package words
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -129,5 +133,44 @@ func TestPicturesHaveNames(t *testing.T) {
 		if len(said) != 256 {
 			t.Errorf("%s: %d names", w.lang, len(said))
 		}
+	}
+}
+
+// A call with a literal key must give every placeholder of its message, unless it spreads a slice.
+func TestSay_FillsAllPlaceholders(t *testing.T) {
+	placeholder, calls := regexp.MustCompile(`\{[a-z]+\}`), 0
+	translates := regexp.MustCompile(`\.(Say|Translate)$`)
+	check := func(path string, call *ast.CallExpr) {
+		var args []any
+		for i, arg := range call.Args {
+			text := "7"
+			if lit, ok := arg.(*ast.BasicLit); ok && lit.Kind == token.STRING {
+				text = lit.Value[1 : len(lit.Value)-1]
+			} else if i == 0 || i%2 == 1 {
+				return
+			}
+			args = append(args, text)
+		}
+		if key := args[0].(string); English().Has(key) {
+			if calls++; placeholder.MatchString(English().Say(key, args[1:]...)) && !strings.Contains(fmt.Sprint(args[1:]...), "{") {
+				t.Errorf("%s: %s", path, English().Say(key, args[1:]...))
+			}
+		}
+	}
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		for n := range ast.Preorder(file) {
+			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 && !call.Ellipsis.IsValid() &&
+				translates.MatchString(types.ExprString(call.Fun)) {
+				check(path, call)
+			}
+		}
+		return err
+	})
+	if err != nil || calls < 500 {
+		t.Errorf("%d calls, %v", calls, err)
 	}
 }
