@@ -16,13 +16,13 @@ import (
 const statusLag = 30 * time.Second
 
 // watchStatus reads the status line at every box, as often as a box does by itself, and checks it
-// against the disks: it may count only houses that ran lately and have all that was acknowledged.
+// against the disks: it may count only houses that lately ran with all that was acknowledged.
 func (w *world) watchStatus(rng *rand.Rand) {
 	type life struct {
 		box string
 		n   uint64
 	}
-	watches, ran := map[life]*status.Watch{}, map[string]time.Time{}
+	watches, complete := map[life]*status.Watch{}, map[string]time.Time{}
 	for {
 		select {
 		case <-w.stop:
@@ -34,24 +34,22 @@ func (w *world) watchStatus(rng *rand.Rand) {
 			if err != nil || b.Disk.Off() { // a power cut stops the disk first
 				continue
 			}
-			ran[b.Name] = time.Now()
 			key := life{b.Name, b.Life()}
 			if watches[key] == nil {
 				watches[key], _ = status.New(status.Config{Box: b.Key.BoxID(), Node: n}) // the configuration is complete
 			}
 			if r, err := watches[key].Report(w.ctx); err == nil {
-				w.checkLine(b, r.Mine(nil, "files", true), ran)
+				w.checkLine(b, r.Mine(nil, "files", true), complete)
 			}
 		}
 	}
 }
 
-func (w *world) checkLine(at *raftnodetest.Box, line status.Calm, ran map[string]time.Time) {
-	if line.Egg != status.WholeEgg {
-		return
-	}
+// checkLine checks one status line. complete has, by house, when one of its boxes was last found
+// running with everything.
+func (w *world) checkLine(at *raftnodetest.Box, line status.Calm, complete map[string]time.Time) {
 	var claimed int
-	if _, err := fmt.Sscanf(line.Text, "Backed up in %d houses.", &claimed); err != nil {
+	if _, err := fmt.Sscanf(line.Text, "Backed up in %d houses.", &claimed); err != nil && line.Egg == status.WholeEgg {
 		w.Errorf("the status line %q: %v", line.Text, err)
 	}
 	w.mu.Lock()
@@ -61,8 +59,12 @@ func (w *world) checkLine(at *raftnodetest.Box, line status.Calm, ran map[string
 	})
 	w.mu.Unlock()
 	houses := map[string]bool{}
+	asked := time.Now()
 	for _, b := range w.c.All() {
-		if _, err := b.Running(); (err == nil && !b.Disk.Off() || time.Since(ran[b.Name]) < statusLag) && w.mayHave(b, due) {
+		if _, err := b.Running(); err == nil && !b.Disk.Off() && w.mayHave(b, due) {
+			complete[b.House] = time.Now()
+		}
+		if asked.Sub(complete[b.House]) < statusLag {
 			houses[b.House] = true
 		}
 	}

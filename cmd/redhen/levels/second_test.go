@@ -34,14 +34,14 @@ func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	stolen := c.boxes[3]
 	c.boxes = c.boxes[:3]
 	defer stolen.Stop()
-	for i := range 2 {
+	for i, missing := 0, 1; missing > 0; i++ {
 		c.soon(func() error {
-			_, err := c.boxes[i].Gone(t.Context(), api.Gone{Box: "box3", Stolen: true, Keeper: keeper(i), Password: password, Confirm: "House 3"})
+			agreed, err := c.boxes[0].Gone(t.Context(), api.Gone{Box: "box3", Stolen: true, Keeper: keeper(i), Password: password, Confirm: "House 3"})
+			missing = agreed.More
 			return err
 		})
 	}
 	c.prints(c.boxes[1], "was marked as stolen", "diary")
-	l.isAt(c.boxes...)
 	l.alike(2, c.boxes...)
 
 	c.runs(1, now)
