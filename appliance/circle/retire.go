@@ -238,6 +238,8 @@ func sleep(ctx context.Context) error {
 }
 
 func (c *Circle) setLeaving(ctx context.Context, leaving bool) error {
+	c.settling.Lock()
+	defer c.settling.Unlock()
 	var settings directory.BoxSettings
 	err := c.look(func(v directory.View) error {
 		settings = v.BoxSettings(c.cfg.Key.BoxID())

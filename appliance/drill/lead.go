@@ -145,10 +145,7 @@ func (d *Drills) whole(ctx context.Context, p party) error {
 
 // silent returns those of the boxes that this one does not hear.
 func (d *Drills) silent(ctx context.Context, boxes []roster.Box) (silent []roster.Box) {
-	st, err := d.cfg.Node.Status(ctx)
-	if err != nil {
-		return nil
-	}
+	st, _ := d.cfg.Node.Status(ctx) // without a status, no other box counts as heard
 	heard := map[ident.BoxID]bool{d.cfg.Box: true}
 	for _, b := range st.Boxes {
 		heard[b.Box] = b.Alive

@@ -50,7 +50,7 @@ func (d *Drills) prove(ctx context.Context, q question) (p Proof) {
 }
 
 // cut bounds what goes into a report.
-func cut(s string) string { return s[:min(len(s), 500)] }
+func cut(s string) string { return strings.ToValidUTF8(s[:min(len(s), 500)], "") }
 
 func (d *Drills) names() (box, house string) {
 	_ = d.look(func(_ directory.View, r *roster.State) error { // without a circle there are none

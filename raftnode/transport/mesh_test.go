@@ -146,7 +146,7 @@ func TestASeedGivesTheSameLossesAgain(t *testing.T) {
 	if twice := len(first) - len(distinct); twice < 20 || twice > 70 {
 		t.Errorf("%d of %d frames came twice at a rate of 0.2", twice, len(distinct))
 	}
-	if slices.Equal(first, distinct) {
+	if slices.IsSorted(first) {
 		t.Error("jitter reordered nothing")
 	}
 }
