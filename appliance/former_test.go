@@ -69,7 +69,7 @@ func TestTheNameOfAFolderIsNoPattern(t *testing.T) {
 	}
 }
 
-// Rule: redhen anew is offered just where it reaches the box.
+// Rule: redhen reset is offered just where it reaches the box.
 func TestAnewIsOfferedWhereItArrives(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{statedir.Lock, statedir.Socket} {
@@ -78,7 +78,7 @@ func TestAnewIsOfferedWhereItArrives(t *testing.T) {
 			must(t, errors.Join(os.MkdirAll(filepath.Join(dir, name, "x"), 0o700), os.WriteFile(filepath.Join(dir, statedir.Chunks), nil, 0o600)))
 			offered := func() bool {
 				_, err := api.NewClient(dir).Status(t.Context())
-				return strings.Contains(err.Error(), "redhen anew")
+				return strings.Contains(err.Error(), "redhen reset")
 			}
 			s := serveBox(t, dir)
 			if why := (<-s).Stuck; why.AnewHelps() || offered() || !strings.Contains(why.Detail, "/"+name) {

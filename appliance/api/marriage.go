@@ -125,13 +125,13 @@ func (s *server) answerSuitor(r *http.Request) (any, error) {
 	meant := slices.DeleteFunc(s.Marriage.Suitors(), func(c marriage.Suitor) bool { return c.Circle != name && string(c.Box) != name })
 	switch {
 	case len(meant) == 0:
-		return nil, &Error{"not-waiting", "No such circle is waiting to be let in. Nothing was changed. Look who waits with redhen marry."}
+		return nil, &Error{"not-waiting", "No such circle is waiting to be let in. Nothing was changed. Look who waits with redhen merge."}
 	case len(meant) > 1:
 		return nil, &Error{"not-waiting", "Two circles of that name are waiting. Nothing was changed. Name the one whose words are right by its ID."}
 	}
 	err := s.Marriage.Answer(meant[0].Box, r.Method == http.MethodPost)
 	if errors.Is(err, pair.ErrNotPending) {
-		return nil, &Error{"not-waiting", "That circle waits no more. Nothing was changed. Look who waits with redhen marry."}
+		return nil, &Error{"not-waiting", "That circle waits no more. Nothing was changed. Look who waits with redhen merge."}
 	}
 	return nil, err
 }

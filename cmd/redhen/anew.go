@@ -8,7 +8,7 @@ import (
 
 func (a *app) anewCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "anew", Short: "Have a damaged box set aside what it has, and begin as a new one", Args: cobra.NoArgs,
+		Use: "reset", Aliases: []string{"anew"}, Short: "Have a damaged box set aside what it has, and begin as a new one", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.box().Anew(cmd.Context()); err != nil {
 				return err

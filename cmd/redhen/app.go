@@ -47,6 +47,7 @@ func (a *app) rootCommand() *cobra.Command {
 	root.SetHelpCommandGroupID("try")
 	root.SetCompletionCommandGroupID("machine")
 	root.SetUsageTemplate("{{with .Annotations.reads}}Reads from the input: {{.}}.\n\n{{end}}" + root.UsageTemplate())
+	addVersionFlag(root)
 	a.noteRun(root)
 	return root
 }

@@ -10,7 +10,7 @@ import (
 func (a *app) diaryCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
-		Use: "diary", Short: "What happened in the circle", Args: cobra.NoArgs,
+		Use: "log", Aliases: []string{"diary"}, Short: "What happened in the circle", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			lines, err := a.box().Diary(cmd.Context(), limit)
 			if err != nil {

@@ -18,7 +18,7 @@ func (a *app) goneCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "gone BOX", Short: "Say that a box is lost for good", Args: cobra.ExactArgs(1),
 		Annotations: reads("a keeper's password"),
-		Long:        "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.\nThat is for wrong hands only. For a box that stays with its keeper there is redhen part, which blames nobody.",
+		Long:        "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.\nThat is for wrong hands only. For a box that stays with its keeper there is redhen split, which blames nobody.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := need(cmd, "keeper"); err != nil {
 				return err

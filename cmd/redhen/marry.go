@@ -20,15 +20,15 @@ func (a *app) marryCommand() *cobra.Command {
 	var agree, off bool
 	var approve, reject string
 	cmd := &cobra.Command{
-		Use: "marry [TICKET]", Short: "Make one circle of two, without erasing anything",
+		Use: "merge [TICKET]", Aliases: []string{"marry"}, Short: "Make one circle of two, without erasing anything",
 		Annotations: reads("with --keeper, that keeper's password"),
 		Long: "Make one circle of two, without erasing anything. The circle that invites keeps its name.\n\n" +
 			"  there:  redhen invite box\n" +
-			"  here:   redhen marry TICKET                 tells what would happen, and changes nothing\n" +
-			"          redhen marry TICKET --keeper NAME   asks to join\n" +
-			"  there:  redhen marry --approve CIRCLE       when redhen marry shows the same words on both sides\n" +
-			"  here:   redhen marry --agree --keeper NAME  each further keeper, for their own boxes\n\n" +
-			"The rest goes by itself. Without anything, redhen marry tells how it stands.",
+			"  here:   redhen merge TICKET                 tells what would happen, and changes nothing\n" +
+			"          redhen merge TICKET --keeper NAME   asks to join\n" +
+			"  there:  redhen merge --approve CIRCLE       when redhen merge shows the same words on both sides\n" +
+			"  here:   redhen merge --agree --keeper NAME  each further keeper, for their own boxes\n\n" +
+			"The rest goes by itself. Without anything, redhen merge tells how it stands.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			m.Ticket, m.Keeper = strings.Join(args, " "), account.CleanName(m.Keeper)
@@ -79,7 +79,7 @@ func (a *app) propose(ctx context.Context, m api.Marry) error {
 			fmt.Fprintln(w, "Nothing was changed. To ask to join, add --keeper NAME.")
 		})
 	}
-	return a.giveWord(ctx, brief, m, "You have asked to join. Compare the words that redhen marry shows here and there; then your friend says yes.")
+	return a.giveWord(ctx, brief, m, "You have asked to join. Compare the words that redhen merge shows here and there; then your friend says yes.")
 }
 
 func (a *app) agreeToMarry(ctx context.Context, m api.Marry) error {
@@ -88,7 +88,7 @@ func (a *app) agreeToMarry(ctx context.Context, m api.Marry) error {
 		return a.doneUnless(err, "Nobody's word is waited for here. Nothing was changed.")
 	}
 	m.Into = now.Into
-	return a.giveWord(ctx, *now.Brief, m, "You have agreed for your boxes. redhen marry tells how it stands.")
+	return a.giveWord(ctx, *now.Brief, m, "You have agreed for your boxes. redhen merge tells how it stands.")
 }
 
 func (a *app) giveWord(ctx context.Context, brief marriage.Brief, m api.Marry, done string) (err error) {
@@ -110,7 +110,7 @@ func (a *app) showMarriage(ctx context.Context) error {
 	}
 	return a.show(m, func(w io.Writer) {
 		if len(m.Told)+len(m.Suitors) == 0 {
-			fmt.Fprintln(w, "This circle has asked no other, and none asks to come. See redhen marry --help.")
+			fmt.Fprintln(w, "This circle has asked no other, and none asks to come. See redhen merge --help.")
 		}
 		for _, line := range m.Told {
 			fmt.Fprintln(w, line)
@@ -124,6 +124,6 @@ func (a *app) showMarriage(ctx context.Context) error {
 
 func tellSuitors(w io.Writer, list []api.Suitor) {
 	for _, s := range list {
-		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf so: redhen marry --approve %s\n", strings.Join(s.Told, "\n"), wordsLine(s.Words), s.Box)
+		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf so: redhen merge --approve %s\n", strings.Join(s.Told, "\n"), wordsLine(s.Words), s.Box)
 	}
 }

@@ -15,7 +15,7 @@ func (a *app) partCommand() *cobra.Command {
 	var p api.Part
 	var look, copyFirst, withdraw bool
 	cmd := &cobra.Command{
-		Use: "part BOX...", Short: "Say that boxes go their own way, as friends", Args: cobra.MinimumNArgs(1),
+		Use: "split BOX...", Aliases: []string{"part"}, Short: "Say that boxes go their own way, as friends", Args: cobra.MinimumNArgs(1),
 		Annotations: reads("a keeper's password"),
 		Long: "Say that boxes go their own way. Nobody is blamed, and nothing is erased. All keepers who go say so, or the others do.\n" +
 			"The boxes are shut out at once, and the secrets that they knew are changed. They keep what they hold: see redhen refound.",

@@ -55,7 +55,7 @@ func (r *Refusal) Sentence() string {
 	case WrongCircle:
 		return "This invite is for a circle that your friend's box is no longer part of. Nothing was changed. Ask for a new one."
 	case InCircle:
-		return "This box is already in a circle. Nothing was changed. The two circles can become one: see redhen marry --help."
+		return "This box is already in a circle. Nothing was changed. The two circles can become one: see redhen merge --help."
 	case Rejected:
 		return "Your friend said no. Nothing was changed. If that was a mistake, ask for a new invite."
 	case WrongProof:
