@@ -73,6 +73,7 @@ func (w walker) send(route, value, body string, header ...string) *httptest.Resp
 	defer done()
 	method, target, _ := strings.Cut(wildcard.ReplaceAllLiteralString(strings.ReplaceAll(route, "{$}", ""), url.PathEscape(value)), " ")
 	r := httptest.NewRequestWithContext(ctx, method, w.at+target, strings.NewReader(body))
+	r.RemoteAddr = "192.168.1.20:4711"
 	for h := range slices.Chunk(append(header, "Origin", w.at, "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"), 2) {
 		r.Header.Set(h[0], h[1])
 	}

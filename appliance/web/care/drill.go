@@ -126,6 +126,9 @@ func (p *Pages) beginDrill(q *page.Request) error {
 }
 
 func (p *Pages) liveDrill(q *page.Request) error {
+	if !q.IsKeeper() {
+		return q.KeepersOnly()
+	}
 	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
 		now, change := p.drillNow(q)
 		html, err := q.Part("drill", "now", now)

@@ -148,7 +148,7 @@ func (p *person) goesIn(host string) {
 	p.t.Helper()
 	p.taps("Go in")
 	p.isAt(host)
-	p.sees("All yours", "Add photos")
+	p.sees("Three eggs to hatch", "Add photos")
 }
 
 // logsIn finds the box of the house where this person is, and logs in there.
@@ -162,7 +162,7 @@ func (p *person) logsIn(login, password, host string) {
 	p.fills("login", login, "password", password)
 	p.looks("login-" + login)
 	p.taps("Log in")
-	p.sees("All yours", "Add photos")
+	p.sees("Backed up in", "Add photos")
 }
 
 // accepts opens an invitation at the box of the house where this person is, whoever made it.

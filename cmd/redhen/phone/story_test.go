@@ -264,7 +264,7 @@ func (p *phone) goesOn(at *house, pictures []string) {
 	p.sends(pictures[20:])
 	p.sees("3 files are here", "Kept in one house, and on its way to the others.")
 	p.open(at.URL() + "/circle")
-	p.sees("Backed up in 2 houses.", "It does not answer where it was last.") // a house that is off for a moment alarms nobody
+	p.sees("Only one copy can be reached right now", "It does not answer where it was last.")
 	p.look("circle-fire")
 }
 
