@@ -27,14 +27,14 @@ deb: ## Build Debian packages for amd64 and arm64
 
 # BOARDS=vm-amd64 builds one image. TRUST="a.pub b.pub" adds keys whose releases boxes install.
 # An image without any key takes no updates.
-BAKE = $(GO) run ./images/bakery $(if $(BOARDS),-boards $(BOARDS)) $(TRUST:%=-trust %)
+BAKE = $(GO) run ./images/build/mkimage $(if $(BOARDS),-boards $(BOARDS)) $(TRUST:%=-trust %)
 
 image: ## Build the images for PCs and Raspberry Pis into out/
 	$(BAKE) -out $(OUT)
 	@git diff --exit-code go.mod go.sum # gok builds with -mod=mod
 
 pins: ## Update the pinned Debian packages of the images
-	$(GO) run ./images/debian/pin
+	$(GO) run ./images/build/debian/pin
 
 # KEY comes from "openssl genpkey -algorithm ed25519". RELEASE=name and URL=https://... are optional.
 release: ## Build signed images and packages with KEY=file
@@ -77,7 +77,7 @@ setup: ## Install the Debian packages and tools that these steps need
 lint: ## Check formatting, vet, staticcheck and go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -d . | head -40; echo "gofmt: see above"; exit 1; }
 	$(GO) vet -tags $(ALL_TAGS) ./...
-	$(GO) vet -tags nohevc ./appliance/preview/...
+	$(GO) vet -tags nohevc ./appliance/feature/thumbnail/... ./appliance/media/...
 	$(GO) tool staticcheck -tags $(ALL_TAGS) ./...
 	$(GO) mod tidy -diff
 
@@ -93,19 +93,19 @@ seeds: ## Run 201 random simulations; STORY=TestRandomRot SEED=7 replays one tes
 	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)
 
 clients: ## Use real boxes with Nextcloud, ownCloud, rclone, vdirsyncer and litmus
-	$(GO_TEST) -tags e2e -parallel 6 ./cmd/redhen/clients
+	$(GO_TEST) -tags e2e -parallel 6 ./cmd/redhen/e2e/clients
 
 fire: build ## Destroy a real box under load and check every file; N=20 repeats it
 	$(REDHEN) fire --times $(or $(N),1)
 
 upgrade: ## Run an old release, this one and the next in one circle
-	$(GO_TEST) -tags e2e ./cmd/redhen/levels
+	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/upgrade
 
 smoke: ## Boot the PC image in QEMU, join a circle and cut the power
 	$(GO_TEST) -tags e2e ./images/vmtest
 
 browsers: ## Use the pages in Chromium, Firefox and WebKit
-	$(GO_TEST) -tags e2e -p 1 ./cmd/redhen/phone ./cmd/redhen/homes
+	$(GO_TEST) -tags e2e -p 1 ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/homenet
 
 ##@ Night jobs: at most 90 minutes each, after "make setup-night"
 
@@ -125,7 +125,7 @@ night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode
 
 night-scenarios: ## Simulate a whole day, every kind of disk damage, and rare circle splits
-	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/card ./images/datadisk
+	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/disk/card ./images/disk/datadisk
 
 night-race: ## Run the slower tests under the race detector, too
 	$(RACE) -tags long $(call tagged,(!race \|\| )?long,raftnode appliance provision) ./cmd/redhen
@@ -134,22 +134,22 @@ night-fuzz: ## Fuzz every decoder; FUZZTIME=10s each
 	@.ci/fuzz
 
 night-clients: ## Use the Nextcloud desktop app, wrong clocks and damaged disks; upgrade a million files
-	$(NIGHT) -p 1 -parallel 4 ./cmd/redhen/clients ./cmd/redhen/levels
+	$(NIGHT) -p 1 -parallel 4 ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/upgrade
 
 night-browsers: ## Go through every page in light and dark, on phone and desktop; see out/screens
-	$(NIGHT) -p 1 ./cmd/redhen/phone ./cmd/redhen/homes
+	$(NIGHT) -p 1 ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/homenet
 
 night-network: ## Run boxes behind the kernel's NAT, and with a public name and certificates
-	$(NIGHT) -p 1 ./cmd/redhen/nat ./cmd/redhen/name
+	$(NIGHT) -p 1 ./cmd/redhen/e2e/nat ./cmd/redhen/e2e/publicname
 
 night-vm: ## Boot, update and damage the images in virtual machines
 	$(NIGHT) -parallel 2 ./images/vmtest
 
 night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
-	$(NIGHT) -p 1 ./images/debian ./images/wifilab
+	$(NIGHT) -p 1 ./images/build/debian ./images/vmtest/wifilab
 
 night-limits: ## Check the time and memory limits of real boxes; needs a quiet machine
-	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/clients ./cmd/redhen/phone ./cmd/redhen/name ./provision/seed
+	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/publicname ./provision/seed
 
 ##@ Other measurements
 
@@ -163,7 +163,7 @@ ifdef BEFORE
 	@GO=$(GO) .ci/bench $(OUT)/bench "$(BEFORE)" $(PKGS)
 else ifeq ($(origin PKGS) $(shell id -u),file 0)
 	@$(MAKE) -s build
-	@$(GO) test -c -tags bench -o $(OUT)/bench.test ./cmd/redhen/bench
+	@$(GO) test -c -tags bench -o $(OUT)/bench.test ./cmd/redhen/e2e/bench
 	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 20m | sed -u '/^PASS$$/d'
 else
 	@[ "$(origin PKGS)" != file ] || echo "bench: real boxes on a line need root; these are the benchmarks of packages" >&2

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/passkey"
-	"redhen/appliance/web/page"
-	"redhen/raftnode/catalog"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/passkey"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // inSource returns what the group of a pattern matches in the code below a folder, so that a new
@@ -120,7 +120,7 @@ func passkeyDoor(t *testing.T, b *box) http.Handler {
 
 // passkeys gives absurd answers to real questions.
 func (w walker) passkeys(values []string) {
-	routes := inSource(w.t, "passkey", routePattern)
+	routes := inSource(w.t, "frontend/web/passkey", routePattern)
 	for _, question := range []string{"POST /passkey/ask", "POST /passkey/register"} {
 		asked, _, ok := strings.Cut(w.send(question, "", "").Header().Get("Set-Cookie"), ";")
 		if !ok {
@@ -136,8 +136,8 @@ func (w walker) passkeys(values []string) {
 }
 
 func (w walker) pages(values []string) {
-	fields := inSource(w.t, "web", `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`)
-	routes := slices.DeleteFunc(inSource(w.t, "web", routePattern), func(r string) bool {
+	fields := inSource(w.t, "frontend/web", `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`)
+	routes := slices.DeleteFunc(inSource(w.t, "frontend/web", routePattern), func(r string) bool {
 		return r == "POST /logout" || r == "POST /me/password" || r == "POST /me/elsewhere"
 	})
 	for _, r := range routes {
@@ -145,7 +145,7 @@ func (w walker) pages(values []string) {
 			routes = append(routes, own, strings.Replace(own, "{path...}", "a.txt", 1))
 		}
 	}
-	for _, do := range inSource(w.t, "web/files/change.go", `case "([a-z]+)":`) {
+	for _, do := range inSource(w.t, "frontend/web/user/filesui/change.go", `case "([a-z]+)":`) {
 		routes = append(routes, "POST /files/anna?do="+do)
 	}
 	routes = append(routes, "POST /files/anna/a.txt?do=restore", "POST /files/anna/a.txt?do=replace")
@@ -172,7 +172,7 @@ func (w walker) pages(values []string) {
 }
 
 func (w walker) webDAV(values []string) {
-	names := append(inSource(w.t, "dav", `"(X-[A-Za-z-]+)"`), "Timeout", "Lock-Token")
+	names := append(inSource(w.t, "frontend/dav", `"(X-[A-Za-z-]+)"`), "Timeout", "Lock-Token")
 	for _, v := range values {
 		header := []string{"Destination", "/dav/anna/copy.txt"}
 		for _, name := range names {
@@ -188,8 +188,8 @@ func (w walker) webDAV(values []string) {
 
 // api tries each field that a route takes, alone and with all its others.
 func (w walker) api(values []string) {
-	fields := inSource(w.t, "api", `json:"([a-zA-Z_]+)`)
-	for _, route := range inSource(w.t, "api", routePattern) {
+	fields := inSource(w.t, "frontend/api", `json:"([a-zA-Z_]+)`)
+	for _, route := range inSource(w.t, "frontend/api", routePattern) {
 		takes := func(field string) bool {
 			return !strings.Contains(w.send(route, "x", fmt.Sprintf(`{%q:null}`, field)).Body.String(), "could not read")
 		}

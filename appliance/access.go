@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/dav"
-	"redhen/appliance/lan"
-	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/netaddr"
 )
 
@@ -67,16 +67,16 @@ func (a *Appliance) keepersOnly(needs scope) func(http.ResponseWriter, *http.Req
 			if needs == mayChange { // Digest knows only app passwords, and clients prefer it
 				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 			}
-			dav.Refuse(w, words.For(r), err, "update.who")
+			dav.Refuse(w, i18n.For(r), err, "update.who")
 			return false
 		}
 		if me, ok := a.circle.Roster().Box(a.key.BoxID()); !ok || me.Keeper != who {
-			http.Error(w, words.For(r).Say("update.keeper"), http.StatusForbidden)
+			http.Error(w, i18n.For(r).Say("update.keeper"), http.StatusForbidden)
 			return false
 		}
 		// mutant: an app password administers the box
 		if needs == mayChange && usesAppPassword(r) {
-			http.Error(w, words.For(r).Say("update.app-password"), http.StatusForbidden)
+			http.Error(w, i18n.For(r).Say("update.app-password"), http.StatusForbidden)
 			return false
 		}
 		return true

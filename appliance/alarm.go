@@ -6,22 +6,22 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/alarm"
-	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/health/alert"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
-func (a *Appliance) newAlarm() *alarm.Alarm {
-	return alarm.New(alarm.Config{
+func (a *Appliance) newAlarm() *alert.Alarm {
+	return alert.New(alert.Config{
 		Box: a.id, Vault: a.public.vault, Leader: a.circleLeader, Tongue: a.tongues.Of,
 		Site: a.site, File: filepath.Join(a.cfg.Dir, statedir.Told), Send: a.cfg.Mail, Hour: a.cfg.AlarmHour, Now: a.now, Logger: a.log,
-		Sight: func(ctx context.Context, fresh time.Duration) (alarm.Sight, error) { return a.watch.Sight(ctx, fresh) },
-		Circle: func() (c alarm.Circle, err error) {
-			err = a.node.Directory(func(v directory.View) error {
-				c = alarm.ReadCircle(v, a.id)
+		Sight: func(ctx context.Context, fresh time.Duration) (alert.Sight, error) { return a.watch.Sight(ctx, fresh) },
+		Circle: func() (c alert.Circle, err error) {
+			err = a.node.Directory(func(v circlestate.View) error {
+				c = alert.ReadCircle(v, a.id)
 				return v.Err()
 			})
 			return c, err
@@ -30,7 +30,7 @@ func (a *Appliance) newAlarm() *alarm.Alarm {
 }
 
 // Alarm calls people who do not look at the pages.
-func (a *Appliance) Alarm() *alarm.Alarm { return a.alarm }
+func (a *Appliance) Alarm() *alert.Alarm { return a.alarm }
 
 // site is where the pages are from everywhere, empty while they are not.
 func (a *Appliance) site() string {
@@ -43,7 +43,7 @@ func (a *Appliance) site() string {
 // notices are what a person's apps show.
 func (a *Appliance) notices(r *http.Request, who ident.AccountID, login string) ([]status.Notice, error) {
 	list, err := a.pages.Notices(r, who, login)
-	return append(list, a.alarm.Notices(who, words.In(r.Context()))...), err
+	return append(list, a.alarm.Notices(who, i18n.In(r.Context()))...), err
 }
 
 // circleLeader is the box that leads the circle's own records, empty while none does.

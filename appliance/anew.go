@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"redhen/appliance/circle"
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
@@ -27,7 +27,7 @@ func (a *Appliance) BeginAnew() error {
 	if !a.circle.Left() && !a.circle.Out() && !a.circle.Alone() {
 		return circle.ErrInCircle
 	}
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), anewNote(a.id)); err != nil {
+	if err := atomicfile.Replace(filepath.Join(a.cfg.Dir, statedir.Anew), anewNote(a.id)); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
 	a.endLife()
@@ -63,7 +63,7 @@ func finishAnew(dir string, log *slog.Logger) error {
 		return fmt.Errorf("begin anew: %w", err)
 	}
 	if !meantAnew(dir) {
-		log.Warn("note to begin anew is not for this box", "err", onefile.Remove(note))
+		log.Warn("note to begin anew is not for this box", "err", atomicfile.Remove(note))
 		return nil
 	}
 	for _, name := range oldLife(dir) {
@@ -74,9 +74,9 @@ func finishAnew(dir string, log *slog.Logger) error {
 	if err := forgetCard(seed.Path(filepath.Join(dir, statedir.Seed))); err != nil {
 		return fmt.Errorf("begin anew: %w", err)
 	}
-	err := onefile.SyncNames(dir) // before the note goes
+	err := atomicfile.SyncNames(dir) // before the note goes
 	if err == nil {
-		err = onefile.Remove(note)
+		err = atomicfile.Remove(note)
 	}
 	if err != nil {
 		return fmt.Errorf("begin anew: %w", err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
@@ -58,7 +58,7 @@ func TestTheOldLifeIsRemoved(t *testing.T) {
 	stays := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", Setup: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	was := stays
 	was.Circle, was.House, was.Keeper, was.Reset.Wanted = "Hens", "Mill Lane", "anna", true
-	if err := errors.Join(seed.Save(data, was), onefile.Replace(filepath.Join(dir, statedir.Anew), []byte(anewText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+	if err := errors.Join(seed.Save(data, was), atomicfile.Replace(filepath.Join(dir, statedir.Anew), []byte(anewText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time nothing is to be done

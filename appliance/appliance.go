@@ -21,44 +21,44 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
-	"redhen/appliance/alarm"
-	"redhen/appliance/api"
-	"redhen/appliance/boxkey"
-	"redhen/appliance/bring/porter"
-	"redhen/appliance/budget"
+	"redhen/appliance/account/langpref"
+	"redhen/appliance/account/revocation"
 	"redhen/appliance/circle"
-	"redhen/appliance/cloud"
-	"redhen/appliance/drill"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/home"
-	"redhen/appliance/lan"
-	"redhen/appliance/link"
-	"redhen/appliance/logout"
-	"redhen/appliance/marriage"
-	"redhen/appliance/parting"
-	"redhen/appliance/reminder"
-	"redhen/appliance/restore"
-	"redhen/appliance/site/gate"
-	"redhen/appliance/status"
-	"redhen/appliance/stuck"
-	"redhen/appliance/tongue"
-	"redhen/appliance/torch"
-	"redhen/appliance/update"
-	"redhen/appliance/web"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/circle/staleroster"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/budget"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/health/alert"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/firstboot"
+	"redhen/appliance/system/restore"
+	"redhen/appliance/system/update"
 	"redhen/images/layout"
 	"redhen/provision/ident"
+	"redhen/provision/ident/keyfile"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/roster"
 	"redhen/provision/seed"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/recovery"
-	"redhen/raftnode/transport"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/raftlog"
+	"redhen/raftnode/storage/vfs"
 )
 
 // DefaultP2P is the port that boxes use among themselves.
@@ -105,7 +105,7 @@ type Config struct {
 	Underlay func(p2p.Config) p2p.Config                         // puts the links on another internet; nil = the machine's
 	Socket   func(dir string) (net.Listener, error)              // opens the local door; nil = api.Listen
 	Door     func(network, address string) (net.Listener, error) // opens that of the pages; nil = net.Listen
-	Mail     alarm.Send                                          // nil = mail.Send
+	Mail     alert.Send                                          // nil = mail.Send
 }
 
 func (c *Config) validate() error {
@@ -146,43 +146,43 @@ type Appliance struct {
 	peers    *transport.Peers
 	node     *raftnode.Node
 	accounts *account.Accounts
-	logouts  *logout.Book
+	logouts  *revocation.Book
 	circle   *circle.Circle
-	torch    *torch.Torch // nil at a keyless box
-	home     *home.Home
-	reminder *reminder.Reminder
+	torch    *handover.Torch // nil at a keyless box
+	home     *rejoin.Home
+	reminder *staleroster.Reminder
 	restores *restore.Detector
-	marriage *marriage.Registry
-	partings *parting.Partings
+	marriage *circlemerge.Registry
+	partings *circlesplit.Partings
 	watch    *status.Watch
-	alarm    *alarm.Alarm
-	porter   *porter.Porter // nil without http
-	links    *link.Links    // likewise
+	alarm    *alert.Alarm
+	porter   *jobs.Porter     // nil without http
+	links    *sharelink.Links // likewise
 	drills   *drill.Drills
-	start    *firstboot.Start // what the card asks for
-	air      *air             // nil when somebody else looks after the radio
-	socket   net.Listener     // of programs on this machine
-	http     net.Listener     // of people; nil = none
-	pages    *web.Server      // nil without http
-	siteGate *gate.Gate       // likewise
-	apps     *cloud.Door      // nil without http
-	shared   shared           // by the pages and the apps
-	tongues  *tongue.Tongues  // in which language people are spoken to
-	public   public           // the circle's name in the world
-	updater  *update.Updater  // nil where it takes no releases
-	hasName  atomic.Bool      // remote access is set up, so the router may forward the web ports
-	trial    atomic.Bool      // see onTrial
-	disks    *dataDisks       // nil without a card
+	start    *firstboot.Start  // what the card asks for
+	air      *air              // nil when somebody else looks after the radio
+	socket   net.Listener      // of programs on this machine
+	http     net.Listener      // of people; nil = none
+	pages    *web.Server       // nil without http
+	siteGate *access.Gate      // likewise
+	apps     *nextcloud.Door   // nil without http
+	shared   shared            // by the pages and the apps
+	tongues  *langpref.Tongues // in which language people are spoken to
+	public   public            // the circle's name in the world
+	updater  *update.Updater   // nil where it takes no releases
+	hasName  atomic.Bool       // remote access is set up, so the router may forward the web ports
+	trial    atomic.Bool       // see onTrial
+	disks    *dataDisks        // nil without a card
 
 	claimCode string // for a fresh box, a gift, and a forgotten password
 	seen      bool   // its screen has a display, as far as is known
 
 	remains   recovery.Remains // of a circle, at the start
-	keys      boxkey.Copies    // as they were found
+	keys      keyfile.Copies   // as they were found
 	keyMended bool
-	keyless   bool                         // it does nothing but show its files
-	plate     atomic.Pointer[plate]        // never nil
-	halted    atomic.Pointer[stuck.Reason] // of a stand-in, which has no storage, links or circle; else nil
+	keyless   bool                            // it does nothing but show its files
+	plate     atomic.Pointer[plate]           // never nil
+	halted    atomic.Pointer[degraded.Reason] // of a stand-in, which has no storage, links or circle; else nil
 
 	memory *budget.Budget // of all requests
 
@@ -337,7 +337,7 @@ func (a *Appliance) openLinks() (err error) {
 // uploadLimit is what the keeper of this box gives of its uplink now, in bytes per
 // second; zero is all of it.
 func (a *Appliance) uploadLimit(time.Time) (limit int64) {
-	_ = a.node.Directory(func(v directory.View) error { // without a circle there is no limit
+	_ = a.node.Directory(func(v circlestate.View) error { // without a circle there is no limit
 		limit = v.BoxSettings(a.id).Upload(a.now())
 		return nil
 	})
@@ -346,7 +346,7 @@ func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 
 func (a *Appliance) openPeople() (err error) {
 	hasher := account.NewHasher(a.cfg.Cost)
-	a.logouts = logout.Open(logout.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
+	a.logouts = revocation.Open(revocation.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.Logouts), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
 		Key: a.key, Directory: a.node, Hasher: hasher, Logouts: a.logouts, KnownFile: filepath.Join(a.cfg.Dir, statedir.Logins),
 		Seen: a.alive, Date: a.node.Date, Logger: a.log,
@@ -367,9 +367,9 @@ func (a *Appliance) openPeople() (err error) {
 	if !a.keyless {
 		a.useRelays()
 	}
-	a.home = home.New(home.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
+	a.home = rejoin.New(rejoin.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Admit: a.circle.Admit, Reads: a.reads, Logger: a.log})
 	a.openRestores()
-	a.reminder = reminder.New(reminder.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
+	a.reminder = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, Ahead: a.circle.Ahead, Logger: a.log})
 	a.watch, err = status.New(status.Config{
 		Box: a.id, Node: a.node, Own: a.node.Status, Free: a.node.Free, Rooms: a.node, Broken: a.node.Broken, Links: a.host.Links, Logger: a.log,
 		Strangers: a.host.Strangers, Relays: a.host.HeldRelays,

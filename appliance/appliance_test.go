@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/api"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/board/boardtest"
 	"redhen/images/layout"
 )

@@ -7,37 +7,37 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/cloud"
-	"redhen/appliance/cloud/seen"
-	"redhen/appliance/organizer"
-	"redhen/appliance/photos"
-	"redhen/appliance/preview"
-	"redhen/appliance/space"
-	"redhen/appliance/upload"
-	"redhen/appliance/web/page"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/upload"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/nextcloud/syncguard"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // shared is what the pages and the apps have one of, so that its bounds hold for the box.
 type shared struct {
 	uploads   *upload.Uploads
-	previews  *preview.Maker
+	previews  *thumbnail.Maker
 	organizer *organizer.Organizer
 	photos    *photos.Library
 }
 
 func (a *Appliance) openShared() {
-	a.shared = shared{uploads: upload.New(nil), previews: preview.New(preview.Config{}), organizer: organizer.New()}
+	a.shared = shared{uploads: upload.New(nil), previews: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
 	a.shared.organizer.TempDir = a.cfg.Dir
 	a.shared.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
 		if a.node.Apart() { // the copy itself tells them
 			return
 		}
-		row := directory.Named{Fate: directory.EditConflict, Whose: who, Names: []string{strings.ReplaceAll(title, "/", "-")}}
-		if _, err := a.node.Command(ctx, directory.Command{Diary: row.Entry()}); err != nil {
+		row := circlestate.Named{Fate: circlestate.EditConflict, Whose: who, Names: []string{strings.ReplaceAll(title, "/", "-")}}
+		if _, err := a.node.Command(ctx, circlestate.Command{Diary: row.Entry()}); err != nil {
 			a.log.Warn("conflict copy not in the event log", "err", err)
 		}
 	}
@@ -45,41 +45,41 @@ func (a *Appliance) openShared() {
 }
 
 // appsDoor is for the apps that people have already.
-func (a *Appliance) appsDoor() *cloud.Door {
-	return cloud.New(cloud.Config{
+func (a *Appliance) appsDoor() *nextcloud.Door {
+	return nextcloud.New(nextcloud.Config{
 		People: appUsers{a}, Devices: a.circle, Notices: a.notices, Purge: a.purge,
 		Uploads: a.shared.uploads, Previews: a.shared.previews, Organizer: a.shared.organizer, Tongues: a.tongues, Now: a.now, Logger: a.log,
 	})
 }
 
 // Apps returns that door.
-func (a *Appliance) Apps() *cloud.Door { return a.apps }
+func (a *Appliance) Apps() *nextcloud.Door { return a.apps }
 
 // appUsers finds people by the passwords of their apps.
 type appUsers struct{ a *Appliance }
 
 // Person returns whose password it is. An app forgets a password that it hears is wrong: a box that
 // may not have heard of a device yet does not say so.
-func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Person, error) {
+func (u appUsers) Person(ctx context.Context, name, password string) (nextcloud.Person, error) {
 	id, err := u.a.accounts.CheckPassword(ctx, name, password)
 	if errors.Is(err, account.ErrWrong) && account.IsDevicePassword(password) && u.a.node.Apart() {
 		err = raftnode.ErrApart
 	}
 	if err != nil {
-		return cloud.Person{}, err
+		return nextcloud.Person{}, err
 	}
-	var acc directory.Account
+	var acc circlestate.Account
 	var was string
-	if err := u.a.node.Directory(func(v directory.View) error {
+	if err := u.a.node.Directory(func(v circlestate.View) error {
 		if acc, _ = v.Account(id); v.WasCalled(id, account.CleanName(name)) {
 			was = account.CleanName(name)
 		}
 		return v.Err()
 	}); err != nil {
-		return cloud.Person{}, err
+		return nextcloud.Person{}, err
 	}
 	files, err := u.a.spaces().Space(ctx, id, acc.Name)
-	return cloud.Person{
+	return nextcloud.Person{
 		ID: id, Login: acc.Name, Was: was, FullName: page.FullName(acc), Space: acc.Space, Files: files, Marks: marks{u.a.node.Space(acc.Space)},
 		Albums:  appAlbums{u.a, id},
 		History: func() string { return u.history(ctx, id) },
@@ -90,7 +90,7 @@ func (u appUsers) Person(ctx context.Context, name, password string) (cloud.Pers
 // a space goes on without most of its voters, and so perhaps without their last writes.
 func (u appUsers) history(ctx context.Context, who ident.AccountID) (text string) {
 	var anew, eras uint64
-	_ = u.a.node.Directory(func(v directory.View) error { // without records no list is given
+	_ = u.a.node.Directory(func(v circlestate.View) error { // without records no list is given
 		for _, s := range v.SpacesOf(who) {
 			if p, _ := v.Placement(s.ID); s.Site == nil { // apps see no sites
 				anew, eras = anew+p.Anew, eras+uint64(p.Begins)
@@ -111,7 +111,7 @@ func (u appUsers) history(ctx context.Context, who ident.AccountID) (text string
 }
 
 // purge removes for good what a person has removed. What they put into albums stays there.
-func (a *Appliance) purge(ctx context.Context, who cloud.Person, node catalog.NodeID) error {
+func (a *Appliance) purge(ctx context.Context, who nextcloud.Person, node catalog.NodeID) error {
 	question, err := a.trash().Ask(ctx, who.ID, who.Login, node)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a *Appliance) purge(ctx context.Context, who cloud.Person, node catalog.No
 // marks is a space of the node as package seen asks it.
 type marks struct{ space *raftnode.Space }
 
-var _ seen.Space = marks{}
+var _ syncguard.Space = marks{}
 
 // Barrier does not wait for houses that are known to be away.
 func (m marks) Barrier(ctx context.Context) error {
@@ -137,7 +137,7 @@ func (m marks) Barrier(ctx context.Context) error {
 func (m marks) Shown(ctx context.Context) (string, bool, error) {
 	mark, err := m.space.Shown(ctx)
 	if err == nil && mark.Open() && errors.Is(m.space.Has(ctx, mark), raftnode.ErrMarkLost) {
-		err = seen.ErrLost
+		err = syncguard.ErrLost
 	}
 	return mark.String(), mark.Open(), err
 }
@@ -146,10 +146,10 @@ func (m marks) Shown(ctx context.Context) (string, bool, error) {
 func (m marks) Has(ctx context.Context, text string) error {
 	mark, err := raftnode.ParseMark(text)
 	if err != nil {
-		return seen.ErrLost
+		return syncguard.ErrLost
 	}
 	if err = m.space.Has(ctx, mark); errors.Is(err, raftnode.ErrMarkLost) {
-		return seen.ErrLost
+		return syncguard.ErrLost
 	}
 	return err
 }

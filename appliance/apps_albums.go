@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"redhen/appliance/cloud/mounts"
-	"redhen/appliance/space"
-	"redhen/appliance/web/page"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // appAlbums is the albums of a person, for the door of the apps.
@@ -26,7 +26,7 @@ func (p appAlbums) Mounts() (list []mounts.Mount, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	err = p.a.node.Directory(func(v directory.View) error {
+	err = p.a.node.Directory(func(v circlestate.View) error {
 		for _, a := range all {
 			sp, ok := v.Space(a.ID)
 			if !ok {
@@ -53,7 +53,7 @@ func (p appAlbums) Barrier(ctx context.Context) error {
 
 // Shown returns the era of the circle, and the last change of a space that the person has a right in.
 func (p appAlbums) Shown(context.Context) (mark string, open bool, err error) {
-	err = p.a.node.Directory(func(v directory.View) error {
+	err = p.a.node.Directory(func(v circlestate.View) error {
 		mark = fmt.Sprint(v.Roster().Era(), ".", lastChange(v.SpacesOf(p.who)))
 		return nil
 	})
@@ -62,7 +62,7 @@ func (p appAlbums) Shown(context.Context) (mark string, open bool, err error) {
 
 // Has returns nil where the records here have come as far, in the same era.
 func (p appAlbums) Has(_ context.Context, mark string) error {
-	return p.a.node.Directory(func(v directory.View) error {
+	return p.a.node.Directory(func(v circlestate.View) error {
 		var era, last uint64
 		if _, err := fmt.Sscanf(mark, "%d.%d", &era, &last); err != nil || era != v.Roster().Era() || last > lastChange(v.Spaces()) {
 			return space.ErrBehind
@@ -71,7 +71,7 @@ func (p appAlbums) Has(_ context.Context, mark string) error {
 	})
 }
 
-func lastChange(spaces []directory.Space) (version uint64) {
+func lastChange(spaces []circlestate.Space) (version uint64) {
 	for _, sp := range spaces {
 		version = max(version, sp.Version)
 	}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 // asker is anna at a box on the loopback: her programs, and her browser.

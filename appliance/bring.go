@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"redhen/appliance/bring/porter"
-	webbring "redhen/appliance/web/bring"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/frontend/web/user/importui"
 	"redhen/board/disk"
-	"redhen/board/guest"
-	"redhen/board/stick"
-	"redhen/images/flash"
+	"redhen/board/removable"
+	"redhen/board/usbwatch"
+	"redhen/images/disk/flash"
 	"redhen/images/layout"
 	"redhen/provision/statedir"
 )
@@ -20,15 +20,15 @@ const guestDir = "/run/redhen/guest"
 
 // openBring makes the porter, and returns what the pages need of it. Only a box that runs from
 // its card looks at disks: those of any other machine are its administrator's.
-func (a *Appliance) openBring() webbring.Config {
-	var pages webbring.Config
-	open := func(string) (porter.Disk, error) { return nil, fs.ErrNotExist }
+func (a *Appliance) openBring() importui.Config {
+	var pages importui.Config
+	open := func(string) (jobs.Disk, error) { return nil, fs.ErrNotExist }
 	if a.disks != nil {
-		guests := &guest.Disks{Root: a.cfg.Machine, Dev: "/dev", Dir: guestDir, Own: a.noGuest}
+		guests := &removable.Disks{Root: a.cfg.Machine, Dev: "/dev", Dir: guestDir, Own: a.noGuest}
 		pages.Disks = guests.List
-		open = func(id string) (porter.Disk, error) { return guests.Open(id) }
+		open = func(id string) (jobs.Disk, error) { return guests.Open(id) }
 	}
-	a.porter = porter.Open(porter.Config{
+	a.porter = jobs.Open(jobs.Config{
 		File: filepath.Join(a.cfg.Dir, statedir.Imports), Space: a.spaces().Space, Open: open, Now: a.now, Logger: a.log,
 	})
 	pages.Porter = a.porter
@@ -39,5 +39,5 @@ func (a *Appliance) openBring() webbring.Config {
 // The look for settings that every new stick gets is no use.
 func (a *Appliance) noGuest(d disk.Disk) bool {
 	where, used := flash.InUse(a.cfg.Machine, d)
-	return used && where != stick.Dir || slices.ContainsFunc(d.Parts, func(p disk.Part) bool { return p.Label == layout.DataLabel })
+	return used && where != usbwatch.Dir || slices.ContainsFunc(d.Parts, func(p disk.Part) bool { return p.Label == layout.DataLabel })
 }

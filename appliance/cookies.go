@@ -3,7 +3,7 @@ package appliance
 import (
 	"net/http"
 
-	"redhen/appliance/cookie"
+	"redhen/appliance/account/cookie"
 )
 
 // behindSites puts the gate of the sites before the circle's doors, and keeps those from what sites try.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/api"
-	"redhen/appliance/stuck"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
 )
 
 // Rule: a box whose process dies soon after every start has a page in between, and is tried again.
@@ -29,7 +29,7 @@ func TestABoxThatDiesHasAPage(t *testing.T) {
 		}
 	}
 	s := serveBox(t, dir)
-	if b := <-s; b.Stuck.Code != stuck.Stopped || !strings.Contains(b.Stuck.Detail, "a bad byte") || b.Pages == "" {
+	if b := <-s; b.Stuck.Code != degraded.Stopped || !strings.Contains(b.Stuck.Detail, "a bad byte") || b.Pages == "" {
 		t.Fatalf("the third start: %+v", b)
 	}
 	s.awaitFree(t)

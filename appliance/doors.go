@@ -18,21 +18,21 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/cookie"
-	"redhen/appliance/dav"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/ingress"
-	"redhen/appliance/lan"
-	"redhen/appliance/linger"
-	"redhen/appliance/passkey"
-	"redhen/appliance/tongue"
-	"redhen/appliance/web"
-	"redhen/appliance/web/sites"
-	"redhen/appliance/words"
+	"redhen/appliance/account/cookie"
+	"redhen/appliance/account/langpref"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/frontend/drain"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/frontend/web/passkey"
+	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/ingress"
+	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
 	"redhen/images/layout"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/localname"
 )
 
@@ -56,7 +56,7 @@ func (a *Appliance) openDoors() (err error) {
 	if a.socket, err = a.cfg.Socket(a.cfg.Dir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
-	a.tongues = tongue.New(a.spaces(), time.Now)
+	a.tongues = langpref.New(a.spaces(), time.Now)
 	a.alarm = a.newAlarm()
 	a.openShared()
 	a.apps = a.appsDoor()
@@ -91,7 +91,7 @@ func (a *Appliance) openDoors() (err error) {
 	}
 	a.siteGate = a.newGate()
 	cfg.Gate = a.siteGate
-	cfg.Sites = sites.Config{Sites: new(a.Sites()), Hosts: a.Hosts(), Previews: a.shared.previews}
+	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hosts: a.Hosts(), Previews: a.shared.previews}
 	a.pages, err = web.New(cfg)
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
@@ -176,7 +176,7 @@ func (a *Appliance) serveHeaders(ctx context.Context, l net.Listener, h http.Han
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end() // requests that outlive lastAnswers are broken off
 	srv := &http.Server{
-		Handler:           linger.Handler(a.memory.Handler(h)),
+		Handler:           drain.Handler(a.memory.Handler(h)),
 		ReadHeaderTimeout: headerPatience,
 		IdleTimeout:       idlePatience,
 		MaxHeaderBytes:    maxHeader,
@@ -318,7 +318,7 @@ func (a *Appliance) About() api.Box {
 	if !b.Stuck.IsZero() {
 		return b
 	}
-	b.ClaimCode, b.Paper, b.Start = a.claimCode, a.start.HasCode(), api.StartOf(words.English(), a.start.State())
+	b.ClaimCode, b.Paper, b.Start = a.claimCode, a.start.HasCode(), api.StartOf(i18n.English(), a.start.State())
 	if a.start.IsGift() {
 		b.ClaimCode = "" // it opens nothing
 	}

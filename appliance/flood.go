@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/ingress"
+	"redhen/appliance/public/ingress"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // floodAgain is how often the diary tells of floods at one relay at most: a relay that
@@ -84,12 +84,12 @@ func (a *Appliance) hearFlood(ctx context.Context, from ident.BoxID, s p2p.Strea
 
 // noteFlood writes a row of the diary, about pairs of a key and a value.
 func (a *Appliance) noteFlood(ctx context.Context, what string, f ingress.Flood, about ...string) error {
-	e := &directory.Entry{What: what, About: map[string]string{"n": strconv.Itoa(f.Refused)}}
+	e := &circlestate.Entry{What: what, About: map[string]string{"n": strconv.Itoa(f.Refused)}}
 	for pair := range slices.Chunk(about, 2) {
 		e.About[pair[0]] = pair[1]
 	}
-	out, err := a.node.Command(ctx, directory.Command{Diary: e})
-	if err == nil && out.Code != directory.Done {
+	out, err := a.node.Command(ctx, circlestate.Command{Diary: e})
+	if err == nil && out.Code != circlestate.Done {
 		err = errors.New("the circle refused: " + string(out.Code))
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 	"redhen/provision/statedir"
 )
@@ -30,7 +30,7 @@ func (a *Appliance) SetAside() error {
 	if !a.Stuck().AnewHelps() {
 		return errNoHelp
 	}
-	if err := errors.Join(os.MkdirAll(filepath.Join(a.cfg.Dir, gathering), 0o700), onefile.SyncNames(a.cfg.Dir)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Join(a.cfg.Dir, gathering), 0o700), atomicfile.SyncNames(a.cfg.Dir)); err != nil {
 		return fmt.Errorf("set aside: %w", err)
 	}
 	a.endLife()
@@ -57,9 +57,9 @@ func finishAside(dir string, log *slog.Logger) error {
 		}
 	}
 	kept := unused(filepath.Join(dir, statedir.Former+time.Now().UTC().Format(time.DateOnly)))
-	err := errors.Join(onefile.SyncNames(to), onefile.SyncNames(dir), forgetCard(seed.Path(filepath.Join(dir, statedir.Seed))))
+	err := errors.Join(atomicfile.SyncNames(to), atomicfile.SyncNames(dir), forgetCard(seed.Path(filepath.Join(dir, statedir.Seed))))
 	if err == nil {
-		err = onefile.Rename(to, kept)
+		err = atomicfile.Rename(to, kept)
 	}
 	if err != nil {
 		return fmt.Errorf("set aside: %w", err)

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/statedir"
 )
 

@@ -8,31 +8,31 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/certs"
-	"redhen/appliance/ingress"
-	"redhen/appliance/joint"
-	"redhen/appliance/line"
-	"redhen/appliance/site"
-	"redhen/appliance/site/hosts"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/hostnames"
+	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/ingress"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // Hosts returns the host names of the circle's sites.
-func (a *Appliance) Hosts() *hosts.Hosts { return a.public.hosts }
+func (a *Appliance) Hosts() *hostnames.Hosts { return a.public.hosts }
 
-func (a *Appliance) newHosts() *hosts.Hosts {
+func (a *Appliance) newHosts() *hostnames.Hosts {
 	p := &a.public
-	return hosts.New(hosts.Config{
+	return hostnames.New(hostnames.Config{
 		Name: p.domain, Sites: a.Sites(), Papers: p.certs.Own(), Vault: p.vault, Held: p.certs.Has, Order: a.ownOrder,
 		Look: a.cfg.RenewLook, Logger: a.log,
 	})
 }
 
 // hasSites reports whether the circle can have any: no box of it takes a session that a site could set.
-func (a *Appliance) hasSites() bool { return a.node.Level() >= joint.Level }
+func (a *Appliance) hasSites() bool { return a.node.Level() >= sharedspace.Level }
 
 // ownOrder is that for own domains, at the box that leads. After a theft their keys change once the circle's secret has.
 func (a *Appliance) ownOrder(ctx context.Context) (certs.Order, bool) {
@@ -76,7 +76,7 @@ func (a *Appliance) routeSite(name string, near []ident.BoxID) ingress.Route {
 
 // boxesOf returns which of some boxes have a copy of a site, and whose keepers have switched it off.
 func (a *Appliance) boxesOf(s site.Site, boxes []ident.BoxID) (has, hides []ident.BoxID) {
-	_ = a.node.Directory(func(v directory.View) error { // then all are as good
+	_ = a.node.Directory(func(v circlestate.View) error { // then all are as good
 		p, _ := v.Placement(s.ID)
 		for _, b := range boxes {
 			if slices.ContainsFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b }) {
@@ -114,7 +114,7 @@ func siteRoute(near, has, hides []ident.BoxID, declines bool) ingress.Route {
 
 // passesOn counts what this box's door carries from another house: it goes over this house's line, too.
 func (a *Appliance) passesOn(ctx context.Context, to netip.Addr, n int, guest bool) error {
-	if a.public.line.Sent(to, n); !guest || !line.Outside(to) {
+	if a.public.line.Sent(to, n); !guest || !shaper.Outside(to) {
 		return nil
 	}
 	return a.public.line.Take(ctx, n)

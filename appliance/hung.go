@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 	"redhen/images/layout"
 )
 

@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/boxkey"
 	"redhen/appliance/circle"
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
+	"redhen/provision/ident/keyfile"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/replica/recovery"
 )
 
 // openIdentity finds out which box this is, and whether it was in a circle. It is a new one only
@@ -27,7 +27,7 @@ func (a *Appliance) openIdentity() (err error) {
 	if _, err := os.Lstat(filepath.Join(a.cfg.Dir, statedir.Members)); err == nil && a.remains != recovery.OfJoining {
 		a.remains = recovery.OfCircle
 	}
-	a.keys = boxkey.Read(a.cfg.Dir)
+	a.keys = keyfile.Read(a.cfg.Dir)
 	// mutant: make a new key beside old data
 	if a.remains == recovery.OfNothing || a.remains == recovery.OfFounding {
 		err = a.freshKey()
@@ -51,7 +51,7 @@ func (a *Appliance) freshKey() (err error) {
 
 func (a *Appliance) findKey() (err error) {
 	a.key, err = a.keys.Find(recovery.Owners(a.cfg.Dir), a.knownBoxes(), addrbook.Boxes(a.cfg.Dir))
-	if errors.Is(err, boxkey.ErrLost) {
+	if errors.Is(err, keyfile.ErrLost) {
 		return a.withoutKey(err)
 	}
 	if err != nil {

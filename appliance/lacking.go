@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/stuck"
-	"redhen/appliance/web"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/health/degraded"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 )
@@ -21,27 +21,27 @@ import (
 // stands before each of its doors, and says what it lacks.
 
 // Stuck says why the box cannot do its work now; zero: it can.
-func (a *Appliance) Stuck() stuck.Reason {
+func (a *Appliance) Stuck() degraded.Reason {
 	if why := a.halted.Load(); why != nil {
 		return *why
 	}
 	switch lacks := a.circle.Lacks(); {
 	case a.keyless && lacks:
-		return stuck.Reason{Code: stuck.KeyAndRecords}
+		return degraded.Reason{Code: degraded.KeyAndRecords}
 	case a.keyless && len(a.circle.Roster().Members()) == 1:
-		return stuck.Reason{Code: stuck.KeyAlone}
+		return degraded.Reason{Code: degraded.KeyAlone}
 	case a.keyless:
-		return stuck.Reason{Code: stuck.Key}
+		return degraded.Reason{Code: degraded.Key}
 	case !lacks:
-		return stuck.Reason{}
+		return degraded.Reason{}
 	}
 	switch known := a.knownBoxes(); {
 	case len(known) == 0:
-		return stuck.Reason{Code: stuck.RecordsUnknown}
+		return degraded.Reason{Code: degraded.RecordsUnknown}
 	case slices.Equal(known, []ident.BoxID{a.id}):
-		return stuck.Reason{Code: stuck.RecordsAlone}
+		return degraded.Reason{Code: degraded.RecordsAlone}
 	}
-	return stuck.Reason{Code: stuck.Records}
+	return degraded.Reason{Code: degraded.Records}
 }
 
 // awaitRecords waits while the box lacks its circle's records, and reports whether that ended before ctx did.
@@ -71,7 +71,7 @@ func (a *Appliance) followCard(ctx context.Context) error {
 const replayFor = 2 * time.Second
 
 // gate has shut answer in the place of open while the box is stuck.
-func (a *Appliance) gate(open http.Handler, shut func(stuck.Reason) http.Handler) http.Handler {
+func (a *Appliance) gate(open http.Handler, shut func(degraded.Reason) http.Handler) http.Handler {
 	replayed := time.Now().Add(replayFor)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if a.node != nil && time.Now().Before(replayed) {
@@ -96,7 +96,7 @@ func (a *Appliance) localGate(open http.Handler) http.Handler {
 // publicGate stands before the doors of people and their programs.
 func (a *Appliance) publicGate(open http.Handler) http.Handler {
 	pages := sync.OnceValues(a.stuckPages) // most boxes never need them
-	return a.gate(open, func(why stuck.Reason) http.Handler {
+	return a.gate(open, func(why degraded.Reason) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// mutant: take writes without a key
 			switch shut, err := pages(); {

@@ -7,6 +7,7 @@ import (
 	"go/types"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,21 +34,21 @@ func strangers() map[string][]string {
 // ends in a slash stands for all packages below it.
 func fences() map[string][]string {
 	return map[string][]string{
-		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2ptest", "provision/pair", "provision/rendezvous", "raftnode/transport"},
-		"go.etcd.io/raft/":            {"raftnode", "raftnode/disk", "raftnode/disk/", "raftnode/entry", "raftnode/member", "raftnode/raftlog", "raftnode/recovery", "raftnode/transport", "raftnode/raftnodetest"},
-		"go.etcd.io/bbolt":            {"raftnode/kv", "raftnode/journal"},
-		"github.com/mdlayher/":        {"board", "board/", "images/wifilab/street"},
+		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2p/p2ptest", "provision/pair", "provision/p2p/rendezvous", "raftnode/network/transport"},
+		"go.etcd.io/raft/":            {"raftnode", "raftnode/replica/replicadir", "raftnode/replica/replicadir/", "raftnode/fsm/entry", "raftnode/fsm/confstate", "raftnode/storage/raftlog", "raftnode/replica/recovery", "raftnode/network/transport", "raftnode/raftnodetest"},
+		"go.etcd.io/bbolt":            {"raftnode/storage/kv", "raftnode/replica/journal"},
+		"github.com/mdlayher/":        {"board", "board/", "images/vmtest/wifilab/labinit"},
 		"github.com/vishvananda/":     {"board", "board/"},
-		"github.com/insomniacslk/":    {"board", "board/", "images/wifilab/street"},
-		"golang.org/x/sys":            {"board", "board/", "cmd/redhen/homes", "images/wifilab/street"},
+		"github.com/insomniacslk/":    {"board", "board/", "images/vmtest/wifilab/labinit"},
+		"golang.org/x/sys":            {"board", "board/", "cmd/redhen/e2e/homenet", "images/vmtest/wifilab/labinit"},
 		"github.com/go-webauthn/":     {"appliance/account"},
-		"github.com/caddyserver/":     {"appliance/certs"},
-		"github.com/mholt/":           {"appliance/certs"},
-		"github.com/libdns/":          {"appliance/certs", "appliance/domain"},
-		"github.com/miekg/":           {"appliance/domain", "cmd/redhen/homes", "cmd/redhen/name"},
-		"github.com/wneessen/":        {"appliance/mail"},
-		"github.com/letsencrypt/":     {"cmd/redhen/name"},
-		"github.com/gokrazy/":         {"appliance/update", "cmd/redhen", "images/"},
+		"github.com/caddyserver/":     {"appliance/public/certs"},
+		"github.com/mholt/":           {"appliance/public/certs"},
+		"github.com/libdns/":          {"appliance/public/certs", "appliance/public/domain"},
+		"github.com/miekg/":           {"appliance/public/domain", "cmd/redhen/e2e/homenet", "cmd/redhen/e2e/publicname"},
+		"github.com/wneessen/":        {"appliance/health/mail"},
+		"github.com/letsencrypt/":     {"cmd/redhen/e2e/publicname"},
+		"github.com/gokrazy/":         {"appliance/system/update", "cmd/redhen", "images/"},
 	}
 }
 
@@ -58,7 +59,7 @@ func TestLayersGoOneWay(t *testing.T) {
 		}
 		for _, spec := range f.Imports {
 			imp := strings.Trim(spec.Path.Value, `"`)
-			checksStatus := strings.HasSuffix(path, "raftnode/random_status_test.go") && imp == "redhen/appliance/status"
+			checksStatus := strings.HasSuffix(path, "raftnode/random_status_test.go") && imp == "redhen/appliance/health/status"
 			if rest, ours := strings.CutPrefix(imp, "redhen/"); ours && !mayImport(pkg, rest) && !checksStatus {
 				t.Errorf("%s imports %s: layers go one way", path, rest)
 			}
@@ -71,33 +72,58 @@ func TestLayersGoOneWay(t *testing.T) {
 	})
 }
 
-// rooms lists the packages of raftnode. Each imports only those before it; their tests are free.
-func rooms() []string {
-	return strings.Fields(`vfs uptime transport kv raftlog chunk manifest placement member catalog sieve directory entry
-		journal outbox disk recovery peer exchange tally ration scrub garbage . raftnodetest`)
+// importOrder lists, for a folder, its children from the lowest to the highest. Outside tests, a
+// package imports no higher child. "." is the package of the folder itself.
+func importOrder() map[string]string {
+	return map[string]string{
+		"appliance": "i18n media files account public health feature circle system frontend . appliancetest",
+		"raftnode":  "storage fsm maintenance replica network . raftnodetest",
+	}
 }
 
-// roomOf returns the place of a package among the rooms: -1 for an unknown one, and false outside raftnode.
-func roomOf(pkg string) (int, bool) {
+// rankIn returns the place of a package in the import order of its top-level folder, or -1.
+func rankIn(pkg string) (top string, rank int) {
 	parts := append(strings.Split(pkg, "/"), ".")
-	return slices.Index(rooms(), parts[1]), parts[0] == "raftnode"
+	return parts[0], slices.Index(strings.Fields(importOrder()[parts[0]]), parts[1])
 }
 
-func TestRoomsGoOneWay(t *testing.T) {
+func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
 	walk(t, func(pkg, path string, f *ast.File) {
-		own, inside := roomOf(pkg)
-		if !inside || strings.HasSuffix(path, "_test.go") {
+		top, own := rankIn(pkg)
+		if importOrder()[top] == "" || strings.HasSuffix(path, "_test.go") {
 			return
 		}
 		if own < 0 {
-			t.Errorf("%s: %q is no room", path, pkg)
+			t.Errorf("%s: importOrder does not list its folder", path)
 		}
 		for _, spec := range f.Imports {
-			if other, inside := roomOf(strings.TrimPrefix(strings.Trim(spec.Path.Value, `"`), "redhen/")); inside && other > own {
-				t.Errorf("%s imports %s: rooms go one way", path, spec.Path.Value)
+			if otherTop, other := rankIn(strings.TrimPrefix(strings.Trim(spec.Path.Value, `"`), "redhen/")); otherTop == top && other > own {
+				t.Errorf("%s imports %s, which is higher", path, spec.Path.Value)
 			}
 		}
 	})
+}
+
+func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
+	const maxChildren = 13
+	children, named := map[string]map[string]bool{}, map[string]string{}
+	walk(t, func(pkg, _ string, _ *ast.File) {
+		if other := named[path.Base(pkg)]; other != "" && other != pkg {
+			t.Errorf("%s and %s have the same name", pkg, other)
+		}
+		named[path.Base(pkg)] = pkg
+		for ; pkg != "."; pkg = path.Dir(pkg) {
+			if children[path.Dir(pkg)] == nil {
+				children[path.Dir(pkg)] = map[string]bool{}
+			}
+			children[path.Dir(pkg)][pkg] = true
+		}
+	})
+	for dir, list := range children {
+		if len(list) > maxChildren {
+			t.Errorf("%s has %d children; want at most %d", dir, len(list), maxChildren)
+		}
+	}
 }
 
 // Work belongs to the parts of a Node, which do not know it.

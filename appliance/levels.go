@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
 	"redhen/images/layout"
 )
 
@@ -113,7 +113,7 @@ func (a *Appliance) program() circle.Program {
 }
 
 // image says with an invite which redhen a new box is to have; nothing where any will do.
-func (a *Appliance) image(w *words.Words) string {
+func (a *Appliance) image(w *i18n.Words) string {
 	switch {
 	case a.node.Level() == 1:
 		return ""

@@ -7,9 +7,9 @@ import (
 	"net"
 	"testing"
 
-	"redhen/appliance/update"
+	"redhen/appliance/system/update"
 	"redhen/images/layout"
-	"redhen/images/slot"
+	"redhen/images/update/slot"
 )
 
 // Rule: a box does not join or come home on the word of a release that may still be given up.

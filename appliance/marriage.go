@@ -3,15 +3,15 @@ package appliance
 import (
 	"slices"
 
-	"redhen/appliance/lan"
-	"redhen/appliance/marriage"
+	"redhen/appliance/circle/circlemerge"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/localname"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func (a *Appliance) openMarriage() error {
-	a.marriage = marriage.New(marriage.Config{
+	a.marriage = circlemerge.New(circlemerge.Config{
 		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Home: a.home, Vault: a.public.vault, Logger: a.log,
 		Rents: func() bool { return len(a.cfg.Relays)+len(a.Rented()) > 0 },
 		Public: func() string {
@@ -23,7 +23,7 @@ func (a *Appliance) openMarriage() error {
 }
 
 // Marriage is the box's part when two circles become one.
-func (a *Appliance) Marriage() *marriage.Registry { return a.marriage }
+func (a *Appliance) Marriage() *circlemerge.Registry { return a.marriage }
 
 // ownLabels lead to this box on the local network. Where its names were taken in the circle to which it came, those
 // of before still do, since browsers and apps have them saved; unless the box that has them stands on this network, too.
@@ -34,9 +34,9 @@ func (a *Appliance) ownLabels() []string {
 		return labels
 	}
 	var before []string
-	_ = a.node.Directory(func(v directory.View) error { // without a circle it had none
+	_ = a.node.Directory(func(v circlestate.View) error { // without a circle it had none
 		for _, m := range v.Marriages() {
-			if i := slices.IndexFunc(m.Called, func(f directory.Foreseen) bool { return f.Box == a.id }); i >= 0 {
+			if i := slices.IndexFunc(m.Called, func(f circlestate.Foreseen) bool { return f.Box == a.id }); i >= 0 {
 				before = append(before, localname.Label(m.Called[i].House), localname.Label(m.Called[i].Name))
 			}
 		}
@@ -53,9 +53,9 @@ func (a *Appliance) ownLabels() []string {
 
 // byNameFor is byName for somebody whose programs may know their own files by a login name of before.
 func byNameFor(who ident.AccountID, name string) finder {
-	return func(v directory.View) (directory.Space, bool) {
+	return func(v circlestate.View) (circlestate.Space, bool) {
 		sp, ok := v.SpaceByName(name)
-		if sp.May(who) == directory.Nothing && v.WasCalled(who, name) {
+		if sp.May(who) == circlestate.Nothing && v.WasCalled(who, name) {
 			acc, _ := v.Account(who)
 			return v.Space(acc.Space)
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/ingress"
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/ingress"
 )
 
 // nameDoor looks at the name that a visitor asks for, before the pages do: whoever asks for
@@ -81,7 +81,7 @@ func (d *nameDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func plainly(w http.ResponseWriter, r *http.Request, status int, key string) {
 	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, words.For(r).Say(key), status)
+	http.Error(w, i18n.For(r).Say(key), status)
 }
 
 // inClear serves who asks for the pages by http.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/lan"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/lan"
 )
 
 // near are the members that this box reaches on a network that it is on itself: there, people

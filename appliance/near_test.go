@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"redhen/appliance/lan"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/lan"
 )
 
 // TestNear: only boxes on the network of the house count, and only while they are

@@ -7,17 +7,17 @@ import (
 	"path/filepath"
 	"strings"
 
-	"redhen/appliance/boxkey"
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
+	"redhen/provision/ident/keyfile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/replica/recovery"
 )
 
 // mendNotes puts the notes right that have gone bad, before anybody reads them.
 func (a *Appliance) mendNotes() {
 	var err error
-	if a.mendedNotes, err = onefile.MendNotes(a.cfg.Dir); err != nil {
+	if a.mendedNotes, err = atomicfile.MendNotes(a.cfg.Dir); err != nil {
 		a.log.Warn("notes", "err", err) // each reader gets along
 	}
 	if len(a.mendedNotes) > 0 {
@@ -28,12 +28,12 @@ func (a *Appliance) mendNotes() {
 // switchedOn reads a switch that is on until a keeper sets it. One that cannot be read
 // is off: somebody set it, and damage gives no consent.
 func switchedOn(path string) bool {
-	b, err := onefile.Kept(path, 16)
+	b, err := atomicfile.Kept(path, 16)
 	return errors.Is(err, fs.ErrNotExist) || strings.TrimSpace(string(b)) == "on"
 }
 
 func setSwitch(path string, on bool) error {
-	return onefile.Keep(path, []byte(map[bool]string{true: "on\n", false: "off\n"}[on]))
+	return atomicfile.Keep(path, []byte(map[bool]string{true: "on\n", false: "off\n"}[on]))
 }
 
 // anewText is all that a release of level 1 notes when a box begins anew.
@@ -45,12 +45,12 @@ func anewNote(box ident.BoxID) []byte { return []byte(string(box) + ": " + anewT
 // an earlier life, or damaged, removes nothing. The keys go first: without any, the removing has begun,
 // unless a state says that it is another box, which has lost them.
 func meantAnew(dir string) bool {
-	note, _ := onefile.Read(filepath.Join(dir, statedir.Anew), 1<<10) // what cannot be read names no box
+	note, _ := atomicfile.Read(filepath.Join(dir, statedir.Anew), 1<<10) // what cannot be read names no box
 	begun := true
 	for _, name := range []string{statedir.Key, statedir.SpareKey} {
-		b, err := onefile.Read(filepath.Join(dir, name), 4<<10)
+		b, err := atomicfile.Read(filepath.Join(dir, name), 4<<10)
 		begun = begun && errors.Is(err, fs.ErrNotExist)
-		if key, err := boxkey.Decode(b); err == nil && bytes.Equal(note, anewNote(key.BoxID())) {
+		if key, err := keyfile.Decode(b); err == nil && bytes.Equal(note, anewNote(key.BoxID())) {
 			return true
 		}
 	}

@@ -5,11 +5,11 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/drill"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/home"
-	"redhen/appliance/space"
-	"redhen/appliance/status"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/raftnode"
@@ -28,7 +28,7 @@ func (a *Appliance) Start() *firstboot.Start { return a.start }
 func (a *Appliance) Accounts() *account.Accounts { return a.accounts }
 
 // Home is how boxes that were given up come home.
-func (a *Appliance) Home() *home.Home { return a.home }
+func (a *Appliance) Home() *rejoin.Home { return a.home }
 
 // Drills are the fire drills of the circle.
 func (a *Appliance) Drills() *drill.Drills { return a.drills }

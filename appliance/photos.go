@@ -4,12 +4,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"redhen/appliance/photos"
-	"redhen/appliance/space"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // printsSpare is the room that prints leave to people's files.
@@ -38,7 +38,7 @@ var _ photos.Circle = placed{}
 
 // Held leaves out sites: their pictures are no photos of people.
 func (p placed) Held() (held []ident.ShardID, _ error) {
-	err := p.Directory(func(v directory.View) error {
+	err := p.Directory(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
 			if sp.Site == nil && slices.Contains(holders(v, sp.ID), p.box) {
 				held = append(held, sp.ID)
@@ -51,14 +51,14 @@ func (p placed) Held() (held []ident.ShardID, _ error) {
 
 // Holders returns none while the circle is not known.
 func (p placed) Holders(id ident.ShardID) (boxes []ident.BoxID) {
-	_ = p.Directory(func(v directory.View) error {
+	_ = p.Directory(func(v circlestate.View) error {
 		boxes = holders(v, id)
 		return nil
 	})
 	return boxes
 }
 
-func holders(v directory.View, id ident.ShardID) (boxes []ident.BoxID) {
+func holders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) {
 	placement, _ := v.Placement(id)
 	for _, r := range placement.Replicas {
 		if !slices.Contains(boxes, r.Box) {

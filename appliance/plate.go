@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/roster"
@@ -34,7 +34,7 @@ const (
 
 // readPlate returns the plate of a state directory, zero where there is no good one.
 func readPlate(dir string) (p plate) {
-	b, err := onefile.Read(filepath.Join(dir, statedir.Plate), maxPlate)
+	b, err := atomicfile.Read(filepath.Join(dir, statedir.Plate), maxPlate)
 	cut := len(b) - ed25519.SignatureSize
 	if err != nil || cut < 0 || wire.Unmarshal(b[:cut], &p) != nil || !ident.Verify(p.Box.PublicKey(), platePurpose, b[:cut], b[cut:]) {
 		return plate{}
@@ -85,7 +85,7 @@ func (a *Appliance) writePlate(p plate) error {
 	if bytes.Equal(b, wire.MustMarshal(a.plate.Load())) {
 		return nil
 	}
-	if err := onefile.Replace(filepath.Join(a.cfg.Dir, statedir.Plate), append(b, a.key.Sign(platePurpose, b)...)); err != nil {
+	if err := atomicfile.Replace(filepath.Join(a.cfg.Dir, statedir.Plate), append(b, a.key.Sign(platePurpose, b)...)); err != nil {
 		return err
 	}
 	a.plate.Store(&p)

@@ -16,19 +16,19 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/certs"
+	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
-	"redhen/appliance/domain"
-	"redhen/appliance/ingress"
-	"redhen/appliance/line"
-	"redhen/appliance/passkey"
-	"redhen/appliance/site/hosts"
-	"redhen/appliance/status"
-	"redhen/appliance/vault"
+	"redhen/appliance/feature/site/hostnames"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/frontend/web/passkey"
+	"redhen/appliance/health/status"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
+	"redhen/appliance/public/ingress"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2p/rental"
+	"redhen/provision/p2p/relayauth"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -41,9 +41,9 @@ type public struct {
 	here   *ingress.Listener // visitors that this box serves
 	door   *ingress.Door     // nil: no door of this box's own
 	https  net.Listener      // of the door
-	hosts  *hosts.Hosts
-	line   *line.Line // the share of the visitors of links and sites
-	floods floods     // at relays
+	hosts  *hostnames.Hosts
+	line   *shaper.Line // the share of the visitors of links and sites
+	floods floods       // at relays
 }
 
 // ErrPublicDoor says that the door for visitors could not be opened.
@@ -67,7 +67,7 @@ func (a *Appliance) openPublic() (err error) {
 		return err
 	}
 	p.hosts = a.newHosts()
-	p.line = line.New(line.Config{
+	p.line = shaper.New(shaper.Config{
 		Sends: func() int64 { return a.uploadLimit(time.Time{}) }, Trips: a.farTrips, Measure: a.host.Measure, File: filepath.Join(a.cfg.Dir, statedir.Sent), Logger: a.log,
 	})
 	p.here = ingress.NewListener(a.servesPublicly)
@@ -113,7 +113,7 @@ func (a *Appliance) visitorNames() []string {
 		return nil
 	}
 	names := append(a.public.domain.Names(), a.public.hosts.Served()...)
-	return names[:min(len(names), rental.MaxNames)]
+	return names[:min(len(names), relayauth.MaxNames)]
 }
 
 // routePublic says who serves a name: the house it names, then this box, then the others, the

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/domain"
+	"redhen/appliance/public/domain"
 	"redhen/provision/pair"
 )
 

@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/status"
-	webwifi "redhen/appliance/web/wifi"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/board/panel"
 	"redhen/board/wifi"
-	"redhen/board/wifi/setup"
+	"redhen/board/wifi/hotspot"
 	"redhen/provision/qr"
 	"redhen/provision/seed"
 )
@@ -34,7 +34,7 @@ type Wifi struct {
 	// Sticks shows each USB stick that is plugged in as a folder, until ctx ends; nil: nobody does.
 	Sticks func(ctx context.Context, take func(dir string)) error
 	// Setup makes the network that the box opens itself; nil: it opens none.
-	Setup func(c setup.Config) wifi.Hotspot
+	Setup func(c hotspot.Config) wifi.Hotspot
 }
 
 // air is the radio of a box, for its pages and its report.
@@ -44,7 +44,7 @@ type air struct {
 	begun  time.Time
 }
 
-var _ webwifi.Air = (*air)(nil)
+var _ wifiui.Air = (*air)(nil)
 
 // keepWifi keeps the radio on a network that the box knows, until ctx ends.
 func (a *Appliance) keepWifi(ctx context.Context) error {
@@ -81,14 +81,14 @@ func (a *air) config(radio wifi.Radio, iface string) wifi.Config {
 	}
 	if a.cfg.Wifi.Setup != nil {
 		a.start.SetupPassword() // the name is made of it
-		cfg.Setup = a.cfg.Wifi.Setup(setup.Config{
+		cfg.Setup = a.cfg.Wifi.Setup(hotspot.Config{
 			Iface: iface, SSID: a.start.Seed().SetupName(), Password: a.password, Country: a.Country, Logger: a.log,
 		})
 	}
 	return cfg
 }
 
-// Country implements webwifi.Air: what was said of the radio, or else of a network.
+// Country implements wifiui.Air: what was said of the radio, or else of a network.
 func (a *air) Country() string {
 	s := a.start.Seed()
 	country := s.Country
@@ -98,7 +98,7 @@ func (a *air) Country() string {
 	return country
 }
 
-// SetCountry implements webwifi.Air.
+// SetCountry implements wifiui.Air.
 func (a *air) SetCountry(typed string) (wrong seed.Part) {
 	country, wrong := seed.ParseCountry(typed)
 	if wrong == "" {
@@ -126,7 +126,7 @@ func (a *Appliance) readSticks(ctx context.Context) error {
 
 // onScreen shows how to get onto the network that the box has opened, in place of where
 // its pages are: they are there alone.
-func (a *air) onScreen(w *words.Words, s *panel.Screen) {
+func (a *air) onScreen(w *i18n.Words, s *panel.Screen) {
 	state, _ := a.State()
 	if state.Setup == "" {
 		return
@@ -137,14 +137,14 @@ func (a *air) onScreen(w *words.Words, s *panel.Screen) {
 	if password == "" {
 		join = "WIFI:T:nopass;S:" + state.Setup + ";;"
 	}
-	s.Address.Value, s.QR = setup.Page, nil
+	s.Address.Value, s.QR = hotspot.Page, nil
 	if code, err := qr.Draw(join); err == nil {
 		s.QR = code
 	}
 }
 
 // offNetwork says what to do with a box that is on no network, and why it is on none.
-func offNetwork(w *words.Words, s wifi.State, password string) string {
+func offNetwork(w *i18n.Words, s wifi.State, password string) string {
 	text := w.Say("screen.setup", "name", s.Setup, "password", password)
 	if password == "" {
 		text = w.Say("screen.setup.open", "name", s.Setup)
@@ -172,7 +172,7 @@ func (a *Appliance) wifiNow() status.Wifi {
 	return status.Wifi{Network: s.Link.SSID, Signal: s.Link.Signal, Trouble: string(s.Trouble), Tried: s.Network}
 }
 
-// State implements webwifi.Air.
+// State implements wifiui.Air.
 func (a *air) State() (wifi.State, bool) {
 	k := a.keeper.Load()
 	if k == nil {
@@ -181,7 +181,7 @@ func (a *air) State() (wifi.State, bool) {
 	return k.State(), true
 }
 
-// Known implements webwifi.Air.
+// Known implements wifiui.Air.
 func (a *air) Known() (names []string) {
 	for _, w := range a.start.Seed().Wifi {
 		names = append(names, w.SSID)
@@ -189,7 +189,7 @@ func (a *air) Known() (names []string) {
 	return names
 }
 
-// Join implements webwifi.Air.
+// Join implements wifiui.Air.
 func (a *air) Join(ssid, password string, hidden bool) (wrong seed.Part) {
 	w, wrong := seed.NewWifi(ssid, password, "")
 	if wrong != "" {
@@ -200,17 +200,17 @@ func (a *air) Join(ssid, password string, hidden bool) (wrong seed.Part) {
 	return ""
 }
 
-// Forget implements webwifi.Air.
+// Forget implements wifiui.Air.
 func (a *air) Forget(ssid string) { a.start.ForgetWifi(ssid) }
 
-// OnSetup implements webwifi.Air.
+// OnSetup implements wifiui.Air.
 func (a *air) OnSetup(r *http.Request) bool {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	if local == nil {
 		return false
 	}
 	at, err := netip.ParseAddrPort(local.String())
-	return err == nil && at.Addr().Unmap() == netip.MustParseAddr(setup.Address)
+	return err == nil && at.Addr().Unmap() == netip.MustParseAddr(hotspot.Address)
 }
 
 // atDoor stands before the doors on the box's own network. Phones look for a page there
@@ -229,12 +229,12 @@ func (a *air) atDoor(doors http.Handler, claimed func() bool) http.Handler {
 		}
 		wifiOnly := r.URL.Path == "/wifi" || strings.HasPrefix(r.URL.Path, "/static/")
 		switch {
-		case r.Host == setup.Address && (wifiOnly || !claimed()):
+		case r.Host == hotspot.Address && (wifiOnly || !claimed()):
 			doors.ServeHTTP(w, r)
 		case claimed():
-			lead(w, r, setup.Page+"wifi")
+			lead(w, r, hotspot.Page+"wifi")
 		default:
-			lead(w, r, setup.Page)
+			lead(w, r, hotspot.Page)
 		}
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/board/wifi"
 )
 
@@ -121,7 +121,7 @@ func TestTheScreenOfABoxOffTheNetwork(t *testing.T) {
 		{wifi.State{Setup: "redhen-B9A7"}, "", "This box is on no network. Join its own Wi-Fi redhen-B9A7" + step},
 		{wifi.State{Setup: "redhen-B9A7", Trouble: wifi.Unable, Network: "Attic"}, "", "The radio of this box cannot join the Wi-Fi “Attic”, which has a password, by itself. Nothing is lost. Use a network cable. This box is on no network. Join its own Wi-Fi redhen-B9A7" + step},
 	} {
-		if got := offNetwork(words.English(), c.state, c.password); got != c.want {
+		if got := offNetwork(i18n.English(), c.state, c.password); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.state, got, c.want)
 		}
 	}

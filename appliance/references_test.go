@@ -62,7 +62,7 @@ func prose(t *testing.T) (paths []string, texts map[string]string) {
 		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci") {
 			return fs.SkipDir
 		}
-		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/site/starter/") { // those are pages, with a test of their own
+		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // those are pages, with a test of their own
 			return nil
 		}
 		b, err := os.ReadFile(path.Join(root, name))

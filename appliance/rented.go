@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
 )
 
 func keptRelays(dir string, log *slog.Logger) (list []addrbook.Rented) {
-	b, err := onefile.Kept(filepath.Join(dir, statedir.Relays), 4<<10)
+	b, err := atomicfile.Kept(filepath.Join(dir, statedir.Relays), 4<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("list of relays unreadable, taken for empty", "err", err)
 	}
@@ -38,7 +38,7 @@ func (a *Appliance) Rent(relays []addrbook.Rented) error {
 	for _, r := range relays {
 		lines.WriteString(r.String() + "\n")
 	}
-	if err := onefile.Keep(filepath.Join(a.cfg.Dir, statedir.Relays), []byte(lines.String())); err != nil {
+	if err := atomicfile.Keep(filepath.Join(a.cfg.Dir, statedir.Relays), []byte(lines.String())); err != nil {
 		return err
 	}
 	a.useRelays()

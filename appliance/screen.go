@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/qr"
@@ -90,7 +90,7 @@ func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
 	box.Start = api.StartOf(w, a.start.State())
 	var report status.Report
 	if box.Claimed && !a.tooOld {
-		report, _ = a.watch.Glance(words.With(ctx, w)) // without one there is no sentence
+		report, _ = a.watch.Glance(i18n.With(ctx, w)) // without one there is no sentence
 	}
 	link := pageAddress(box.Pages, a.addrs())
 	s := panel.Screen{
@@ -147,23 +147,23 @@ func (a *Appliance) addrs() (list []netip.AddrPort) {
 
 // screenWords are in the language of whoever keeps the box, else in that of the country of its
 // Wi-Fi: nobody tells a screen who reads it.
-func (a *Appliance) screenWords(ctx context.Context) *words.Words {
+func (a *Appliance) screenWords(ctx context.Context) *i18n.Words {
 	if r := a.roster(); r != nil && !a.tooOld {
 		me, _ := r.Box(a.id)
 		if chosen := a.tongues.Of(ctx, me.Keeper); chosen != nil {
 			return chosen
 		}
-	} else if last := words.Named(a.plate.Load().Lang); last != nil {
+	} else if last := i18n.Named(a.plate.Load().Lang); last != nil {
 		return last
 	}
 	if a.air != nil {
-		return words.Spoken(a.air.Country())
+		return i18n.Spoken(a.air.Country())
 	}
-	return words.English()
+	return i18n.English()
 }
 
 // panelState says how the box is, in a sentence and by the light.
-func panelState(w *words.Words, b api.Box, r status.Report) (string, panel.Light) {
+func panelState(w *i18n.Words, b api.Box, r status.Report) (string, panel.Light) {
 	switch {
 	case !b.Stuck.IsZero():
 		return w.Say("stuck.screen", "head", b.Stuck.Head(w)), panel.Trouble
@@ -179,7 +179,7 @@ func panelState(w *words.Words, b api.Box, r status.Report) (string, panel.Light
 			text = w.Say("hello.gift.broken")
 		}
 		if len(b.Start.Problems) > 0 {
-			text = w.Say("screen.card", "problem", words.Ended(b.Start.Problems[0])) + " " + text
+			text = w.Say("screen.card", "problem", i18n.Ended(b.Start.Problems[0])) + " " + text
 		}
 		return text, panel.Person
 	case b.Gift:

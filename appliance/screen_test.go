@@ -13,9 +13,9 @@ import (
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/firstboot"
 	"redhen/board/boardtest"
 	"redhen/board/panel"
 	"redhen/board/wifi"

@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/boxkey"
-	"redhen/appliance/stuck"
-	"redhen/appliance/update"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/update"
+	"redhen/provision/ident/keyfile"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -35,14 +35,14 @@ func Serve(ctx context.Context, cfg Config, started func(api.Box) error) error {
 	defer func() { s.relieve() }()
 	if why, twice := crashNoteIn(cfg.Dir).read(); twice && !s.onTrial() {
 		s.pause = longestPause * cfg.TryAgain // time enough to be read, and for heedCard
-		if err := s.halt(ctx, stuck.Reason{Code: stuck.Stopped, Detail: why}); err != nil {
+		if err := s.halt(ctx, degraded.Reason{Code: degraded.Stopped, Detail: why}); err != nil {
 			return err
 		}
 	}
 	for ctx.Err() == nil {
 		code, err := s.try(ctx)
 		switch {
-		case errors.Is(err, raftnode.ErrAnew), code == stuck.Stopped && errors.Is(err, ErrTooOld):
+		case errors.Is(err, raftnode.ErrAnew), code == degraded.Stopped && errors.Is(err, ErrTooOld):
 			continue
 		case err == nil || ctx.Err() != nil || s.endsWith(err):
 			return err
@@ -81,7 +81,7 @@ const (
 )
 
 // try opens the box and runs it; the code tells which of them ended.
-func (s *service) try(ctx context.Context) (stuck.Code, error) {
+func (s *service) try(ctx context.Context) (degraded.Code, error) {
 	note := crashNoteIn(s.cfg.Dir)
 	if !s.onTrial() { // else the release before would be blamed
 		note.begin()
@@ -89,12 +89,12 @@ func (s *service) try(ctx context.Context) (stuck.Code, error) {
 	a, err := open(s.cfg, s.relieve)
 	if err != nil {
 		note.end()
-		return stuck.NoStart, err
+		return degraded.NoStart, err
 	}
 	defer time.AfterFunc(young, note.end).Stop()
 	if err := s.tell(a); err != nil {
 		a.close()
-		return stuck.NoStart, err
+		return degraded.NoStart, err
 	}
 	begun := time.Now()
 	err = a.Run(ctx)
@@ -102,7 +102,7 @@ func (s *service) try(ctx context.Context) (stuck.Code, error) {
 	if time.Since(begun) > ranWell {
 		s.pause = 0
 	}
-	return stuck.Stopped, err
+	return degraded.Stopped, err
 }
 
 // tell tells of a start. The pages stay where they were told to be, also where any port would do.
@@ -132,18 +132,18 @@ func (s *service) onTrial() bool {
 	return trial && err == nil // else it is not confirmed either, and goes when its time is up
 }
 
-func reasonOf(err error, code stuck.Code) stuck.Reason {
+func reasonOf(err error, code degraded.Code) degraded.Reason {
 	switch {
 	case errors.Is(err, ErrTooOld):
-		code = stuck.TooOld
-	case errors.Is(err, boxkey.ErrLost):
-		code = stuck.KeyAndRecords
+		code = degraded.TooOld
+	case errors.Is(err, keyfile.ErrLost):
+		code = degraded.KeyAndRecords
 	}
-	return stuck.By(err, code)
+	return degraded.By(err, code)
 }
 
 // halt has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
-func (s *service) halt(ctx context.Context, why stuck.Reason) error {
+func (s *service) halt(ctx context.Context, why degraded.Reason) error {
 	unlock, err := statedir.Acquire(s.cfg.Dir)
 	if errors.Is(err, statedir.ErrInUse) {
 		return err
@@ -159,7 +159,7 @@ func (s *service) halt(ctx context.Context, why stuck.Reason) error {
 		}
 	}
 	if err != nil && why.AnewHelps() { // it would mend neither, nor would the command arrive
-		why = stuck.By(err, stuck.NoFolder)
+		why = degraded.By(err, degraded.NoFolder)
 	}
 	if s.standIn == nil || s.standIn.Stuck() != why {
 		s.cfg.Logger.Error("box is stuck, and tries again", "err", why.Detail)
@@ -181,7 +181,7 @@ func (s *service) halt(ctx context.Context, why stuck.Reason) error {
 
 // standBy starts a stand-in: a box that has nothing but its doors, its radio and its panel. Without
 // a socket commands read its notice.
-func (s *service) standBy(ctx context.Context, why stuck.Reason, locked bool, socket net.Listener) error {
+func (s *service) standBy(ctx context.Context, why degraded.Reason, locked bool, socket net.Listener) error {
 	a, p := newAppliance(s.cfg), readPlate(s.cfg.Dir)
 	a.halted.Store(&why)
 	a.plate.Store(&p)

@@ -4,9 +4,9 @@ import (
 	"net"
 	"net/netip"
 
-	"redhen/appliance/firstboot"
+	"redhen/appliance/system/firstboot"
 	"redhen/board/wifi"
-	"redhen/board/wifi/setup"
+	"redhen/board/wifi/hotspot"
 )
 
 // way is what a box knows of its own way to the internet.
@@ -69,4 +69,4 @@ func addressed(i net.Interface) bool {
 }
 
 // ownPlace is where the box is on the network that it opens itself.
-var ownPlace = netip.MustParseAddr(setup.Address)
+var ownPlace = netip.MustParseAddr(hotspot.Address)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
 	"redhen/board/wifi"
 )
 
@@ -27,7 +27,7 @@ func TestWhyABoxReachesNobody(t *testing.T) {
 	} {
 		s, got := w.snag(), ""
 		if s.Key != "" {
-			got = words.English().Say(s.Key, s.About...)
+			got = i18n.English().Say(s.Key, s.About...)
 		}
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%+v: got %q, want %q", w, got, want)

@@ -9,19 +9,19 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/album"
-	"redhen/appliance/site"
-	"redhen/appliance/space"
-	"redhen/appliance/trash"
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/trash"
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/journal"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/ration"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/replica/journal"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // spaces finds the spaces of people for the doors: an account sees its own, and the albums that
@@ -47,9 +47,9 @@ func (s spaces) sites() site.Sites {
 }
 
 func (a *Appliance) trash() trash.Trash {
-	open := func(sp directory.Space) trash.Store {
+	open := func(sp circlestate.Space) trash.Store {
 		whole := store{Space: a.node.Space(sp.ID), node: a.node}
-		if sp.Name == directory.AlbumName(sp.ID) {
+		if sp.Name == circlestate.AlbumName(sp.ID) {
 			return weighed{album.Files(whole), whole}
 		}
 		if sp.Site != nil {
@@ -74,7 +74,7 @@ func (w weighed) Weigh(ctx context.Context, nodes []catalog.NodeID) ([]manifest.
 // Names returns the name of the space that has an account's own files. Albums have names by
 // chance, and are listed by Albums.
 func (s spaces) Names(_ context.Context, account ident.AccountID) (names []string, err error) {
-	err = s.node.Directory(func(v directory.View) error {
+	err = s.node.Directory(func(v circlestate.View) error {
 		acc, _ := v.Account(account)
 		if sp, ok := v.Space(acc.Space); ok {
 			names = append(names, sp.Name)
@@ -86,46 +86,46 @@ func (s spaces) Names(_ context.Context, account ident.AccountID) (names []strin
 
 // Space returns an account's view of a space, space.ErrNotFound when it may not see one of that name.
 func (s spaces) Space(_ context.Context, account ident.AccountID, name string) (*space.FS, error) {
-	return s.view(byNameFor(account, name), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
+	return s.view(byNameFor(account, name), func(sp circlestate.Space) (ident.AccountID, circlestate.Right) { return account, sp.May(account) })
 }
 
 // As is Space by the ID: for whoever acts in an account's name, as the guests of a link do.
 func (s spaces) As(account ident.AccountID, id ident.ShardID) (*space.FS, error) {
-	return s.view(byID(id), func(sp directory.Space) (ident.AccountID, directory.Right) { return account, sp.May(account) })
+	return s.view(byID(id), func(sp circlestate.Space) (ident.AccountID, circlestate.Right) { return account, sp.May(account) })
 }
 
 // Shown returns a view of a space that only reads, and is nobody's.
 func (s spaces) Shown(id ident.ShardID) (*space.FS, error) {
-	return s.view(byID(id), func(directory.Space) (ident.AccountID, directory.Right) { return "", directory.Look })
+	return s.view(byID(id), func(circlestate.Space) (ident.AccountID, circlestate.Right) { return "", circlestate.Look })
 }
 
-type finder func(directory.View) (directory.Space, bool)
+type finder func(circlestate.View) (circlestate.Space, bool)
 
 func byName(name string) finder {
-	return func(v directory.View) (directory.Space, bool) { return v.SpaceByName(name) }
+	return func(v circlestate.View) (circlestate.Space, bool) { return v.SpaceByName(name) }
 }
 
 func byID(id ident.ShardID) finder {
-	return func(v directory.View) (directory.Space, bool) { return v.Space(id) }
+	return func(v circlestate.View) (circlestate.Space, bool) { return v.Space(id) }
 }
 
 // view returns the view that somebody has of a space, space.ErrNotFound when it has ended or they have no right in it.
-func (s spaces) view(find finder, as func(directory.Space) (ident.AccountID, directory.Right)) (fs *space.FS, err error) {
-	err = s.node.Directory(func(v directory.View) error {
+func (s spaces) view(find finder, as func(circlestate.Space) (ident.AccountID, circlestate.Right)) (fs *space.FS, err error) {
+	err = s.node.Directory(func(v circlestate.View) error {
 		sp, ok := find(v)
 		who, may := as(sp)
 		switch {
-		case !ok || may == directory.Nothing || sp.Ended != 0:
+		case !ok || may == circlestate.Nothing || sp.Ended != 0:
 			return space.ErrNotFound
 		case v.IsAlbum(sp):
 			fs = s.albums().Guarded(sp, who, may)
-		case sp.Site != nil && may < directory.Care: // visitors come by its own door
+		case sp.Site != nil && may < circlestate.Care: // visitors come by its own door
 			return space.ErrNotFound
 		case sp.Site != nil:
 			fs = s.sites().Guarded(sp, who)
 		default:
 			cfg := s.whole(sp, who)
-			cfg.ReadOnly = may < directory.Care
+			cfg.ReadOnly = may < circlestate.Care
 			fs = space.New(cfg)
 		}
 		return nil
@@ -134,7 +134,7 @@ func (s spaces) view(find finder, as func(directory.Space) (ident.AccountID, dir
 }
 
 // whole describes a view of all that is in a space, with every right.
-func (s spaces) whole(sp directory.Space, who ident.AccountID) space.Config {
+func (s spaces) whole(sp circlestate.Space, who ident.AccountID) space.Config {
 	files := s.node.Space(sp.ID)
 	st := heldStore{store{files, s.node, who}, s}
 	return space.Config{Store: st, Fits: st.fits, Account: who, Began: time.UnixMilli(sp.Created), Usage: s.usage(files)}
@@ -152,18 +152,18 @@ func (s spaces) usage(files *raftnode.Space) func(context.Context) (space.Usage,
 }
 
 // All returns all spaces of the circle, by their names.
-func (s spaces) All() (list []directory.Space, err error) {
-	err = s.node.Directory(func(v directory.View) error {
+func (s spaces) All() (list []circlestate.Space, err error) {
+	err = s.node.Directory(func(v circlestate.View) error {
 		list = v.Spaces()
 		return nil
 	})
-	slices.SortFunc(list, func(a, b directory.Space) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b circlestate.Space) int { return strings.Compare(a.Name, b.Name) })
 	return list, err
 }
 
 // OwnersView returns the view of a space that its owner has.
 func (s spaces) OwnersView(name string) (*space.FS, error) {
-	return s.view(byName(name), func(sp directory.Space) (ident.AccountID, directory.Right) { return sp.Owner, directory.Care })
+	return s.view(byName(name), func(sp circlestate.Space) (ident.AccountID, circlestate.Right) { return sp.Owner, circlestate.Care })
 }
 
 // heldStore is a store that knows which bytes lie at this box.
@@ -213,9 +213,9 @@ func whyFull(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrTooLittle):
 		return fmt.Errorf("%w: %w", space.ErrFullStill, err)
-	case errors.Is(err, ration.ErrGiven):
+	case errors.Is(err, quota.ErrGiven):
 		return fmt.Errorf("%w: %w", space.ErrNotGiven, err)
-	case errors.Is(err, ration.ErrKeepersPart):
+	case errors.Is(err, quota.ErrKeepersPart):
 		return fmt.Errorf("%w: %w", space.ErrFullForOthers, err)
 	case errors.Is(err, raftnode.ErrOldBox):
 		return fmt.Errorf("%w: %w", space.ErrFullOldBox, err)
@@ -312,7 +312,7 @@ func (s store) known(err error) error {
 }
 
 func withOtherSide(node *raftnode.Node, id ident.ShardID) (is bool) {
-	_ = node.Directory(func(v directory.View) error { // without a circle there is no other side
+	_ = node.Directory(func(v circlestate.View) error { // without a circle there is no other side
 		is = len(v.WithOthers(id)) > 0
 		return nil
 	})
@@ -332,7 +332,7 @@ func known(err error) error {
 	for theirs, ours := range map[error]error{
 		chunk.ErrFull:            space.ErrFull,
 		journal.ErrFull:          space.ErrFull,
-		exchange.ErrFull:         space.ErrFull,
+		chunksync.ErrFull:        space.ErrFull,
 		raftnode.ErrNeedsHouse:   space.ErrNeedsHouse,
 		raftnode.ErrOldBox:       space.ErrOldBox,
 		raftnode.ErrStateDamaged: space.ErrListDamaged,

@@ -21,18 +21,18 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/api"
 	"redhen/appliance/circle"
-	"redhen/appliance/stuck"
-	"redhen/appliance/update"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/update"
 	"redhen/board/panel"
-	"redhen/board/wifi/setup"
+	"redhen/board/wifi/hotspot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 var letter = strings.Repeat("dear hen, ", 20_000) // too long to lie in a state
@@ -69,10 +69,10 @@ func remove(t *testing.T, dir string, names ...string) {
 func hurried(c *Config) { c.TryAgain = 20 * time.Millisecond }
 
 // wantStuck sees that browsers, programs and commands are told the same.
-func wantStuck(t *testing.T, dir, pages string, code stuck.Code) {
+func wantStuck(t *testing.T, dir, pages string, code degraded.Code) {
 	t.Helper()
 	for _, ask := range []string{"GET /", "GET /claim", "POST /claim", "POST /join", "POST /found", "POST /receive", "POST /wifi", "PUT /dav/anna/x", "POST /v1/anew"} {
-		for _, w := range words.All() {
+		for _, w := range i18n.All() {
 			method, path, _ := strings.Cut(ask, " ")
 			req, _ := http.NewRequest(method, "http://"+pages+path, nil)
 			req.Header.Set("Accept-Language", w.Lang())
@@ -80,7 +80,7 @@ func wantStuck(t *testing.T, dir, pages string, code stuck.Code) {
 			must(t, err)
 			text, _ := io.ReadAll(resp.Body)
 			resp.Body.Close()
-			if resp.StatusCode != 503 || !strings.Contains(string(text), stuck.Reason{Code: code}.Fault(w).What) || strings.Contains(string(text), "<html") != (method == "GET") {
+			if resp.StatusCode != 503 || !strings.Contains(string(text), degraded.Reason{Code: code}.Fault(w).What) || strings.Contains(string(text), "<html") != (method == "GET") {
 				t.Fatalf("%s in %s: %d %.300s", ask, w.Lang(), resp.StatusCode, text)
 			}
 		}
@@ -129,7 +129,7 @@ func TestABoxWithoutItsRecords(t *testing.T) {
 	withCard := func(c *Config) { c.Boot = card }
 	must(t, os.WriteFile(filepath.Join(card, "redhen-reset.txt"), nil, 0o600))
 	b := runBox(t, dir, hurried, withCard)
-	wantStuck(t, dir, b.Addr(), stuck.RecordsAlone)
+	wantStuck(t, dir, b.Addr(), degraded.RecordsAlone)
 	if s, light := b.panelNow(t.Context()); light != panel.Trouble || s.Code.Value != "" || s.Name != "Mill Lane, hen" || !strings.Contains(s.State, "lost its records") {
 		t.Errorf("screen: %q, %q, code %q, light %v", s.Name, s.State, s.Code.Value, light)
 	}
@@ -175,7 +175,7 @@ func TestABoxWithoutItsKey(t *testing.T) {
 	must(t, err)
 	remove(t, dir, statedir.Key, statedir.SpareKey)
 	b = runBox(t, dir, hurried)
-	wantStuck(t, dir, b.Addr(), stuck.KeyAlone)
+	wantStuck(t, dir, b.Addr(), degraded.KeyAlone)
 	if status, _, text := b.do(t, "GET", "/dav/anna/letter.txt", password, nil); text != letter {
 		t.Errorf("WebDAV: %d", status)
 	}
@@ -268,7 +268,7 @@ func TestAStartThatFailsHasAPage(t *testing.T) {
 			d := &display{make(chan *image.RGBA, 100), make(chan panel.Light, 100)}
 			s := serveBox(t, dir, func(c *Config) { c.Panel.Light = lamp{d} })
 			first := <-s
-			wantStuck(t, dir, first.Pages, map[bool]stuck.Code{true: stuck.NoFolder, false: stuck.NoStart}[name == "."])
+			wantStuck(t, dir, first.Pages, map[bool]degraded.Code{true: degraded.NoFolder, false: degraded.NoStart}[name == "."])
 			if light := <-d.lit; light != panel.Trouble {
 				t.Errorf("light: %v", light)
 			}
@@ -298,7 +298,7 @@ func TestABoxThatEndsIsTriedAgain(t *testing.T) {
 			return l, err
 		}
 	})
-	for _, want := range []stuck.Code{stuck.NoStart, "", stuck.Stopped, ""} {
+	for _, want := range []degraded.Code{degraded.NoStart, "", degraded.Stopped, ""} {
 		select {
 		case got := <-s:
 			if got.Stuck.Code != want {
@@ -344,8 +344,8 @@ func TestAFoundingThatWasCutShort(t *testing.T) {
 	end()
 	for _, restart := range []bool{false, true} {
 		b := runBox(t, t.TempDir())
-		b.node.Found(gone, directory.Found{})
-		awaits(t, "a replica", func() bool { return b.node.Directory(func(directory.View) error { return nil }) == nil })
+		b.node.Found(gone, circlestate.Found{})
+		awaits(t, "a replica", func() bool { return b.node.Directory(func(circlestate.View) error { return nil }) == nil })
 		if restart {
 			b.stop(t)
 			b = runBox(t, b.cfg.Dir)
@@ -360,10 +360,10 @@ func TestAStuckBoxTakesAnotherWifi(t *testing.T) {
 	cfg.Wifi = &Wifi{}
 	must(t, cfg.validate())
 	a := newAppliance(cfg)
-	a.halted.Store(&stuck.Reason{Code: stuck.NoStart})
+	a.halted.Store(&degraded.Reason{Code: degraded.NoStart})
 	a.openCard()
 	door := a.air.atDoor(a.publicGate(nil), a.claimed)
-	for at, want := range map[string]int{"192.168.1.5": 503, setup.Address: 200} {
+	for at, want := range map[string]int{"192.168.1.5": 503, hotspot.Address: 200} {
 		for _, method := range []string{"GET", "POST"} {
 			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(at), Port: 80})
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, "http://"+at+"/wifi", strings.NewReader("other="+at))
@@ -375,7 +375,7 @@ func TestAStuckBoxTakesAnotherWifi(t *testing.T) {
 			}
 		}
 	}
-	if got := a.air.Known(); !slices.Equal(got, []string{setup.Address}) {
+	if got := a.air.Known(); !slices.Equal(got, []string{hotspot.Address}) {
 		t.Errorf("it joins %q", got)
 	}
 }

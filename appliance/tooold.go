@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/update"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/update"
 )
 
 // openLevel refuses a box that is too old for its circle, unless an update can mend that.
@@ -57,7 +57,7 @@ func (a *Appliance) updateDoors() http.Handler {
 	mux.Handle("GET /update", keepersDoor(keepersOnly, http.HandlerFunc(a.askForUpdate)))
 	mux.Handle("POST /update", keepersDoor(keepersOnly, http.HandlerFunc(a.takeUpdate)))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		in := words.For(r)
+		in := i18n.For(r)
 		link := "<p><a href=/update>" + html.EscapeString(in.Say("old.link")) + "</a>"
 		barePage(w, in, http.StatusServiceUnavailable, in.Say("old.waits.head"), in.Say("old.waits"), link)
 	})
@@ -65,13 +65,13 @@ func (a *Appliance) updateDoors() http.Handler {
 }
 
 func (a *Appliance) askForUpdate(w http.ResponseWriter, r *http.Request) {
-	in := words.For(r)
+	in := i18n.For(r)
 	file := a.updater.Running().Board.File(".update")
 	barePage(w, in, http.StatusOK, in.Say("update.title"), in.Say("update.file", "file", file), updateForm(in))
 }
 
 func (a *Appliance) takeUpdate(w http.ResponseWriter, r *http.Request) {
-	in := words.For(r)
+	in := i18n.For(r)
 	r.Body = http.MaxBytesReader(w, r.Body, update.MaxUpload)
 	fresh, err := a.updater.Install(r.Context(), firstPart(r))
 	if err != nil {
@@ -94,13 +94,13 @@ func firstPart(r *http.Request) io.Reader {
 	return http.NoBody
 }
 
-func updateForm(in *words.Words) string {
+func updateForm(in *i18n.Words) string {
 	return fmt.Sprintf("<form method=post enctype=multipart/form-data><p><label>%s<br><input type=file name=update accept=.update required></label><p><button>%s</button></form>",
 		html.EscapeString(in.Say("field.update")), html.EscapeString(in.Say("update.button")))
 }
 
 // barePage answers with a page that needs nothing of the circle; more is HTML.
-func barePage(w http.ResponseWriter, in *words.Words, status int, head, text, more string) {
+func barePage(w http.ResponseWriter, in *i18n.Words, status int, head, text, more string) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
 	w.WriteHeader(status)

@@ -3,21 +3,21 @@ package appliance
 import (
 	"path/filepath"
 
-	"redhen/appliance/torch"
-	"redhen/appliance/words"
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/i18n"
 	"redhen/board/panel"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )
 
 // Torch is how a box gets another keeper.
-func (a *Appliance) Torch() *torch.Torch { return a.torch }
+func (a *Appliance) Torch() *handover.Torch { return a.torch }
 
 func (a *Appliance) openTorch() {
 	if a.keyless { // it signs nothing, and nobody hears it
 		return
 	}
-	a.torch = torch.New(torch.Config{
+	a.torch = handover.New(handover.Config{
 		Key: a.key, File: filepath.Join(a.cfg.Dir, statedir.Torch), Node: a.node, Circle: a.circle, Accounts: a.accounts,
 		Date: a.node.Date, Wait: a.cfg.HeirWaits, Logger: a.log,
 	})
@@ -32,7 +32,7 @@ func (a *Appliance) alive(id ident.AccountID) {
 
 // keeperOnScreen shows the code by which the keeper gets their word back, unless the screen has another.
 // About does not have it: that is told to whoever knows the keeper's password.
-func (a *Appliance) keeperOnScreen(w *words.Words, s *panel.Screen) {
+func (a *Appliance) keeperOnScreen(w *i18n.Words, s *panel.Screen) {
 	if a.torch == nil || s.Code.Value != "" {
 		return
 	}

@@ -11,18 +11,18 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/api"
 	"redhen/appliance/circle"
-	"redhen/appliance/status"
-	"redhen/appliance/update"
-	"redhen/images/datadisk"
-	"redhen/images/flash"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/update"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
 	"redhen/images/layout"
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // tried is what statedir.Installed says.
@@ -172,7 +172,7 @@ func (a *Appliance) rememberUpdate(release string, number uint64) error {
 	if err != nil {
 		return fmt.Errorf("remember update: %w", err)
 	}
-	return onefile.Keep(filepath.Join(a.cfg.Dir, statedir.Installed), b)
+	return atomicfile.Keep(filepath.Join(a.cfg.Dir, statedir.Installed), b)
 }
 
 // inReach are the boxes in reach.
@@ -187,7 +187,7 @@ func (a *Appliance) inReach() (boxes []ident.BoxID) {
 
 // lastTried returns what was tried last, false when the diary knows already.
 func (a *Appliance) lastTried() (t tried, ok bool) {
-	b, err := onefile.Kept(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
+	b, err := atomicfile.Kept(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &t)
 	}
@@ -209,7 +209,7 @@ func (a *Appliance) tellUpdate(ctx context.Context) {
 	}
 	for {
 		if a.sayUpdate(ctx, t) {
-			onefile.Drop(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
+			atomicfile.Drop(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
 			return
 		}
 		select {
@@ -236,7 +236,7 @@ func (a *Appliance) sayUpdate(ctx context.Context, t tried) bool {
 
 // whatBecame is the diary's row of an update. A release that did not do well is tried
 // again after a pause, unless the box is pinned to the one that runs.
-func (a *Appliance) whatBecame(t tried, about api.Box, pinned bool) directory.Entry {
+func (a *Appliance) whatBecame(t tried, about api.Box, pinned bool) circlestate.Entry {
 	key := fmt.Sprintf("%s %d", about.ID, t.Number)
 	if a.updater.Running().Number == t.Number {
 		return status.Updated(key, about.Name, about.House, t.Release)

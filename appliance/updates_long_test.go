@@ -11,8 +11,8 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/images/layout"
-	"redhen/images/program"
-	"redhen/images/program/programtest"
+	"redhen/images/update/selfupdate"
+	"redhen/images/update/selfupdate/updatetest"
 )
 
 // The keeper of a box sends it an update; it restarts into the other slot, confirms
@@ -54,7 +54,7 @@ func TestKeeperUpdatesTheBox(t *testing.T) {
 func TestAnInstalledBoxTakesWhatACardHas(t *testing.T) {
 	dir, card := t.TempDir(), newCard(t)
 	hen := runSlot(t, dir, card, layout.A, 10)
-	file := programtest.Update(t, 11, programtest.Stamped(t, 11, []byte("redhen")))
+	file := updatetest.Update(t, 11, updatetest.Stamped(t, 11, []byte("redhen")))
 	if _, err := hen.updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestAnInstalledBoxTakesWhatACardHas(t *testing.T) {
 	hen.found(t)
 	installed := func(c *Config) {
 		c.HTTP, c.Canary, c.LookForUpdates = "127.0.0.2:0", time.Millisecond, 50*time.Millisecond
-		c.Update.System = program.FolderOf(c.Dir, c.Update.Running.Number)
+		c.Update.System = selfupdate.FolderOf(c.Dir, c.Update.Running.Number)
 	}
 	oak := runSlot(t, t.TempDir(), "", "", 10, installed)
 	if c := oak.care(); c.Updates == nil || c.Disks != nil || c.Bakery != nil {
@@ -81,7 +81,7 @@ func TestAnInstalledBoxTakesWhatACardHas(t *testing.T) {
 	oak.restarts(t)
 	oak = runSlot(t, oak.cfg.Dir, "", "", 11, installed)
 	awaits(t, "it hands the release on", func() bool { o, _ := oak.updater.Offer(); return o.Size == int64(len(file)) })
-	if _, err := program.ReadStamp(filepath.Join(oak.cfg.Dir, "programs", "redhen-11")); err != nil {
+	if _, err := selfupdate.ReadStamp(filepath.Join(oak.cfg.Dir, "programs", "redhen-11")); err != nil {
 		t.Error(err)
 	}
 	hen.stop(t)

@@ -17,16 +17,16 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/status"
-	"redhen/appliance/update"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/update"
 	"redhen/board/boardtest"
-	"redhen/images/bundle"
 	"redhen/images/layout"
-	"redhen/images/program/programtest"
-	"redhen/images/slot"
+	"redhen/images/update/bundle"
+	"redhen/images/update/selfupdate/updatetest"
+	"redhen/images/update/slot"
 	"redhen/provision/pair"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // newCard is a folder as the FAT of a card whose slot a works.
@@ -54,7 +54,7 @@ func runSlot(t *testing.T, dir, card string, s layout.Slot, number uint64, chang
 	cfg.Update = &update.Config{
 		System:  update.Card{Loader: slot.NewUEFI(card, s), Boot: card, Root: func(layout.Slot) string { return filepath.Join(card, "root") }},
 		Running: layout.About{Board: layout.AMD64, Release: "0.1", Number: number, Level: layout.Level},
-		Keys:    programtest.Stamp(number).Keys, Every: 20 * time.Millisecond,
+		Keys:    updatetest.Stamp(number).Keys, Every: 20 * time.Millisecond,
 	}
 	for _, c := range change {
 		c(&cfg)
@@ -87,7 +87,7 @@ func release(t *testing.T, number uint64) []byte {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(name)), Sum: sha256.Sum256([]byte(name))})
 	}
 	var b bytes.Buffer
-	err := bundle.Write(&b, h, programtest.Key(), func(name string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(name)), nil })
+	err := bundle.Write(&b, h, updatetest.Key(), func(name string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(name)), nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,7 +291,7 @@ func TestOfTwoBoxesOneStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaits(t, "the other knows", func() (knows bool) {
-		err := oak.node.Directory(func(v directory.View) error {
+		err := oak.node.Directory(func(v circlestate.View) error {
 			knows = v.AnotherUpdates(oak.host.Self(), time.Now().UnixMilli())
 			return nil
 		})

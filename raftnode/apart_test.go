@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // A file is answered as kept in two houses, and the one that said so burns before the other has heard that it

@@ -10,26 +10,26 @@ import (
 	"redhen/board/clock"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/recovery"
-	"redhen/raftnode/scrub"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/maintenance/scrub"
+	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/kv"
 )
 
 // The circle.
 
 // Found begins a circle of this one box with the founding command, whose ID, By
 // and Time are set here. It fails when the box is in a circle already.
-func (n *Node) Found(ctx context.Context, found directory.Found) error {
-	first := member.Only(recovery.Founder, n.cfg.Box, 0)
+func (n *Node) Found(ctx context.Context, found circlestate.Found) error {
+	first := confstate.Only(recovery.Founder, n.cfg.Box, 0)
 	if err := n.lifecycle.begin(ctx, ident.CircleShard, recovery.Founder, &first); err != nil && !n.isFounding() {
 		return err
 	}
-	out, err := n.settler.Command(ctx, directory.Command{Found: &found})
-	if err == nil && out.Code != directory.Done {
+	out, err := n.settler.Command(ctx, circlestate.Command{Found: &found})
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("found circle: %s", out.Code)
 	}
 	return err
@@ -41,7 +41,7 @@ func (n *Node) isFounding() (is bool) {
 	if n.cfg.Remains == recovery.OfCircle || rep == nil || rep.ID != recovery.Founder || !rep.VotesAlone() {
 		return false
 	}
-	err := n.circle.Directory(func(v directory.View) error {
+	err := n.circle.Directory(func(v circlestate.View) error {
 		is = v.Roster() == nil
 		return nil
 	})
@@ -58,7 +58,7 @@ func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID
 
 // Directory calls fn with what this box knows of the circle. It returns
 // ErrNoCircle on a box that has not joined.
-func (n *Node) Directory(fn func(directory.View) error) error {
+func (n *Node) Directory(fn func(circlestate.View) error) error {
 	return n.circle.Directory(fn)
 }
 
@@ -92,7 +92,7 @@ func (n *Node) Level() uint64 {
 // they are zero. The outcome is in this box's own state when it returns. ErrOldBox:
 // the command needs a higher level than the circle has, and was not proposed.
 // Where ctx has no deadline, ErrApart or ErrLate comes after half a minute.
-func (n *Node) Command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
+func (n *Node) Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	return n.settler.Command(ctx, c)
 }
 
@@ -159,13 +159,13 @@ func (n *Node) TogetherWithout(box ident.BoxID) bool {
 // Forgot returns what the disk of this box has forgotten, by shard, as far as the other boxes
 // have told since the start. A replica stays in the list when it has caught up, and leaves it
 // when it gets another number, to which nothing was promised.
-func (n *Node) Forgot() (list []tally.Forgotten) {
+func (n *Node) Forgot() (list []watermark.Forgotten) {
 	for shard, rep := range n.replicas.all() {
 		if f, ok := n.tallies.Forgotten(shard, rep.ID); ok {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b tally.Forgotten) int { return cmp.Compare(a.Shard, b.Shard) })
+	slices.SortFunc(list, func(a, b watermark.Forgotten) int { return cmp.Compare(a.Shard, b.Shard) })
 	return list
 }
 
@@ -209,7 +209,7 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 // that nothing can be decided with them. sign is given the directory as it will be
 // just before, and returns the roster's takeover. When it returns, this box decides
 // alone, until others are let in; the spaces go on by themselves.
-func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error {
+func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	return n.eras.TakeOver(ctx, lost, sign)
 }
 
@@ -231,7 +231,7 @@ func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.
 // Refound has a box that is out of its circle go on as one of its own, with all that is here. sign is given the
 // directory as it will be just before, and returns the roster's refounding. When it returns, this box decides
 // alone, until those that go along have come (MoveTo); the spaces go on by themselves.
-func (n *Node) Refound(ctx context.Context, sign func(directory.View) (roster.Change, error)) error {
+func (n *Node) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return n.eras.Refound(ctx, sign)
 }
 

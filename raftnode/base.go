@@ -11,16 +11,16 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/member"
-	"redhen/raftnode/peer"
-	"redhen/raftnode/ration"
-	"redhen/raftnode/recovery"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // base is what every part of a Node stands on.
@@ -30,13 +30,13 @@ type base struct {
 	cfg      Config
 	log      *slog.Logger
 	boot     uint64 // drawn at every start
-	machine  directory.Machine
-	folder   *disk.Folder
+	machine  circlestate.Machine
+	folder   *replicadir.Folder
 	recovery recovery.Box
 	peers    *peer.List
 	line     peer.Line
-	exchange *exchange.Exchange
-	tallies  *tally.Book
+	exchange *chunksync.Exchange
+	tallies  *watermark.Book
 	replicas replicas
 	circle   *circle
 	contents *contents
@@ -57,12 +57,12 @@ type base struct {
 type events struct {
 	// On the loop.
 	beat    func()
-	follow  func()                                                 // a replica came or went: the placements are to be followed now
-	damaged func(*replica)                                         // its state is
-	logGone func(*group)                                           // its log ends before what it promised
-	waits   func(*replica)                                         // it was opened without a state or a log
-	parted  func(g *group, from ident.BoxID, term, atLeast uint64) // its state is not that of its leader
-	clash   func(ident.ShardID, directory.Placement, member.Set)   // the two give one number to two boxes
+	follow  func()                                                    // a replica came or went: the placements are to be followed now
+	damaged func(*replica)                                            // its state is
+	logGone func(*group)                                              // its log ends before what it promised
+	waits   func(*replica)                                            // it was opened without a state or a log
+	parted  func(g *group, from ident.BoxID, term, atLeast uint64)    // its state is not that of its leader
+	clash   func(ident.ShardID, circlestate.Placement, confstate.Set) // the two give one number to two boxes
 
 	// From anywhere.
 	circleNews   func() // follow, soon
@@ -83,20 +83,20 @@ func newBase(cfg Config) (b *base, err error) {
 	b.peers, b.line = peer.NewList(cfg.Box, cfg.Now), peer.Line{Net: cfg.Net, Logger: cfg.Logger, Open: b.started}
 	b.peers.Add(cfg.Known)
 	b.stir.began = time.Now()
-	b.tallies = tally.New(b.boot)
+	b.tallies = watermark.New(b.boot)
 	b.tallies.OnChange(b.stir.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circle, b.contents = &circle{base: b, news: make(chan struct{})}, &contents{b}
 	b.carrier = &carrier{base: b, takers: map[ident.BoxID]*taker{}}
-	b.rations = &rations{b, ration.New(cfg.Chunks)}
+	b.rations = &rations{b, quota.New(cfg.Chunks)}
 	b.health = &health{
 		log: b.log, troubles: map[ident.ShardID]error{}, mends: map[ident.ShardID]mends{}, branches: map[ident.ShardID]entry.Position{},
 	}
-	b.folder = &disk.Folder{
+	b.folder = &replicadir.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.Shards), Log: cfg.Log, Box: cfg.Box, Circle: b.circle, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{Directory: &b.machine, HouseOf: b.peers.HouseOf},
 	}
-	b.exchange, err = exchange.New(exchange.Config{
+	b.exchange, err = chunksync.New(chunksync.Config{
 		Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now,
 		Keep: b.rations.keep, Hears: func(box ident.BoxID) bool { return b.circle.levelOf(box) >= 2 },
 	})

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/member"
-	"redhen/raftnode/outbox"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/raftlog"
 )
 
 // waitingSpace is a space here with n writes that wait for other houses, each kept
@@ -46,7 +46,7 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 	tb.Cleanup(func() { node.stop(); running.Wait() })
 	rep, err := node.lifecycle.open(5, 1)
 	if err == nil {
-		err = rep.Begin(member.Only(1, key.BoxID(), 0))
+		err = rep.Begin(confstate.Only(1, key.BoxID(), 0))
 	}
 	if err != nil {
 		tb.Fatal(err)

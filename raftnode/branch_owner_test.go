@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -18,9 +18,9 @@ func person(t *testing.T, ctx context.Context, at *raftnodetest.Box, name string
 	if err != nil {
 		t.Fatal(err)
 	}
-	acc := directory.Account{ID: id, Name: name, Space: space, KeeperKey: at.Keeper.Public(), SealedKey: []byte{1}, Password: []byte{1}}
-	mustCommand(t, ctx, at, directory.Command{PutAccount: &directory.PutAccount{Account: acc, Space: &directory.NewSpace{
-		Space: directory.Space{ID: space, Name: name, Owner: id, Copies: 2}, Replicas: first,
+	acc := circlestate.Account{ID: id, Name: name, Space: space, KeeperKey: at.Keeper.Public(), SealedKey: []byte{1}, Password: []byte{1}}
+	mustCommand(t, ctx, at, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: &circlestate.NewSpace{
+		Space: circlestate.Space{ID: space, Name: name, Owner: id, Copies: 2}, Replicas: first,
 	}}})
 	return id, space
 }
@@ -28,20 +28,20 @@ func person(t *testing.T, ctx context.Context, at *raftnodetest.Box, name string
 // removePerson ends an account. Its space stays.
 func removePerson(t *testing.T, ctx context.Context, at *raftnodetest.Box, id ident.AccountID) {
 	t.Helper()
-	var a directory.Account
-	if err := at.Node.Directory(func(v directory.View) error {
+	var a circlestate.Account
+	if err := at.Node.Directory(func(v circlestate.View) error {
 		a, _ = v.Account(id)
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	mustCommand(t, ctx, at, directory.Command{RemoveAccount: &directory.RemoveAccount{ID: id, If: a.Version}})
+	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, If: a.Version}})
 }
 
-func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c directory.Command) {
+func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circlestate.Command) {
 	t.Helper()
 	out, err := at.Node.Command(ctx, c)
-	if err != nil || out.Code != directory.Done {
+	if err != nil || out.Code != circlestate.Done {
 		t.Fatalf("%v, %v", out.Code, err)
 	}
 }
@@ -82,7 +82,7 @@ func TestWhatARemovedPersonWroteComesHome(t *testing.T) {
 		})
 		mustGet(t, ctx, b, zoes, "letter", pattern(100_003))
 		mustGet(t, ctx, b, yans, "song", pattern(100_004))
-		if err := b.Node.Directory(func(v directory.View) error {
+		if err := b.Node.Directory(func(v circlestate.View) error {
 			if s, ok := v.Space(yans); !ok || s.Owner != a.Account || s.Name != "yan" {
 				t.Errorf("yan's space: %+v", s)
 			}

@@ -11,16 +11,16 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
 )
 
 // branches brings home what only a retired state has: it is compared with the state of the others, and the difference
@@ -68,7 +68,7 @@ func (bs *branches) openAll() error {
 
 // open has a branch brought home. One that is damaged is kept aside, as a journal is: what it had may be known to nobody.
 func (bs *branches) open(path string) error {
-	shard, id, ok := disk.ParseName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
+	shard, id, ok := replicadir.ParseName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
 	if !ok || slices.ContainsFunc(bs.all(), func(b *branch) bool { return b.path == path }) {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (bs *branches) open(path string) error {
 	if errors.Is(err, kv.ErrDamaged) {
 		bs.log.Error("branch damaged", "shard", shard, "err", err)
 		aside := statedir.AsideName(path, bs.now())
-		err := onefile.Rename(path, aside)
+		err := atomicfile.Rename(path, aside)
 		if err == nil {
 			bs.damaged(aside)
 		}
@@ -97,7 +97,7 @@ func (bs *branches) open(path string) error {
 // damaged remembers a branch that is kept aside.
 func (bs *branches) damaged(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.DotBranch)
-	if shard, _, ok := disk.ParseName(name + statedir.DotDB); ok {
+	if shard, _, ok := replicadir.ParseName(name + statedir.DotDB); ok {
 		bs.health.keptAside(DamagedJournal{Space: shard, File: filepath.Base(path), branch: true})
 	}
 }
@@ -167,8 +167,8 @@ func (bs *branches) revive(ctx context.Context, b *branch) (done bool, err error
 	if index, _ := b.state.Applied(); index == 0 {
 		return true, nil
 	}
-	var loss *directory.Vacancy
-	err = bs.circle.Directory(func(v directory.View) error {
+	var loss *circlestate.Vacancy
+	err = bs.circle.Directory(func(v circlestate.View) error {
 		p, _ := v.Placement(b.shard)
 		loss = p.Loss
 		return nil
@@ -188,12 +188,12 @@ func (bs *branches) bringRecords(ctx context.Context, b *branch) (bool, error) {
 	if bs.circle.Apart() {
 		return false, ErrApart
 	}
-	var cs []directory.Command
+	var cs []circlestate.Command
 	err := b.state.View(func(r kv.Reader) error {
-		return bs.circle.Directory(func(theirs directory.View) error {
+		return bs.circle.Directory(func(theirs circlestate.View) error {
 			mine := bs.machine.View(r)
-			m, err := member.Read(r)
-			cs = directory.Branch(mine, theirs, bs.cfg.Box, m.Alone(b.id))
+			m, err := confstate.Read(r)
+			cs = circlestate.Branch(mine, theirs, bs.cfg.Box, m.Alone(b.id))
 			return errors.Join(err, mine.Err())
 		})
 	})
@@ -210,8 +210,8 @@ func (bs *branches) bringRecords(ctx context.Context, b *branch) (bool, error) {
 
 // bringRecord has the circle take over one record. A refusal is for the next round,
 // which sees what is there by then.
-func (bs *branches) bringRecord(ctx context.Context, c directory.Command) error {
-	for _, s := range []*directory.NewSpace{c.CreateSpace, spaceOf(c.PutAccount)} {
+func (bs *branches) bringRecord(ctx context.Context, c circlestate.Command) error {
+	for _, s := range []*circlestate.NewSpace{c.CreateSpace, spaceOf(c.PutAccount)} {
 		if s == nil {
 			continue
 		}
@@ -227,13 +227,13 @@ func (bs *branches) bringRecord(ctx context.Context, c directory.Command) error 
 	ctx, end := context.WithTimeout(ctx, offerFor)
 	defer end()
 	out, err := bs.settler.Command(ctx, c)
-	if err == nil && out.Code != directory.Done {
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("record of a branch refused: %s", out.Code)
 	}
 	return err
 }
 
-func spaceOf(p *directory.PutAccount) *directory.NewSpace {
+func spaceOf(p *circlestate.PutAccount) *circlestate.NewSpace {
 	if p == nil {
 		return nil
 	}
@@ -250,7 +250,7 @@ func (bs *branches) end(b *branch) {
 		}
 	}
 	bs.mu.Unlock()
-	if err := errors.Join(b.state.Close(), onefile.Remove(b.path)); err != nil {
+	if err := errors.Join(b.state.Close(), atomicfile.Remove(b.path)); err != nil {
 		bs.log.Warn("end of a branch", "shard", b.shard, "err", err)
 		return
 	}

@@ -7,7 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -78,7 +78,7 @@ func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
 		f.check(b.Start())
 		f.check(b.TakeOver(f.ctx, a.Key.BoxID()))
 		until(f.T, f.ctx, "the planner removes a's replica", func() (removed bool) {
-			f.check(b.Node.Directory(func(v directory.View) error {
+			f.check(b.Node.Directory(func(v circlestate.View) error {
 				p, _ := v.Placement(f.space)
 				removed = p.NumberAt(a.Key.BoxID()) == 0
 				return nil

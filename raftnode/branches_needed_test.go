@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
 )
 
 // Rule: a branch whose walk a stop has ended is not taken for one that needs nothing.

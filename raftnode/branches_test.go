@@ -13,9 +13,9 @@ import (
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
 )
 
 // inTwoBranches runs a test in a circle of two houses that gave each other up: each has
@@ -165,7 +165,7 @@ func TestRecordsOfABranchComeHome(t *testing.T) {
 		together(t, ctx, c, space)
 		waitVoters(t, ctx, c, made, 2)
 		mustGet(t, ctx, b, made, "f", []byte("alone"))
-		if err := b.Node.Directory(func(v directory.View) error {
+		if err := b.Node.Directory(func(v circlestate.View) error {
 			if s, ok := v.SpaceByName("made-at-a"); !ok || s.ID != made {
 				t.Errorf("%+v", s)
 			}

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/storage/chunk"
 )
 
 // When a box is left for another. One cannot tell from here whether it is slow or the line out of this house, so it is
@@ -54,7 +54,7 @@ type trip struct {
 	to       ident.BoxID
 	spare    []ident.BoxID // voters that could take them instead
 	fetchers []ident.BoxID // replicas that fetch them from there
-	get      exchange.Source
+	get      chunksync.Source
 }
 
 // carry is exchange.PushFrom, but that the fetchers fetch each chunk as soon as it has
@@ -66,7 +66,7 @@ func (c *carrier) carry(ctx context.Context, t trip, hs []chunk.Hash) error {
 	defer done()
 	c.spawn(func(context.Context) { c.watch(ctx, t, end) })
 	tell := c.teller(t)
-	pushes, going := errgroup.WithContext(exchange.OnStored(ctx, func(h chunk.Hash) {
+	pushes, going := errgroup.WithContext(chunksync.OnStored(ctx, func(h chunk.Hash) {
 		c.stored(t.to, c.cfg.Chunks.SizeOf(h))
 		tell(h)
 	}))

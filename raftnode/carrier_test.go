@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // chain is three houses whose lines carry chainRate; mill is nearer to oak than hill is.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/storage/kv"
 )
 
 // circle answers questions about the circle from the directory here. It changes nothing.
@@ -26,7 +26,7 @@ type circle struct {
 var ErrNoCircle = errors.New("this box is in no circle yet")
 
 // Directory is Node.Directory.
-func (c *circle) Directory(fn func(directory.View) error) error {
+func (c *circle) Directory(fn func(circlestate.View) error) error {
 	rep := c.replicas.get(ident.CircleShard)
 	if rep == nil {
 		return ErrNoCircle
@@ -84,8 +84,8 @@ func (c *circle) announce() {
 }
 
 // placement returns where the replicas of a shard should be; false without a circle, too.
-func (c *circle) placement(shard ident.ShardID) (p directory.Placement, ok bool) {
-	_ = c.Directory(func(v directory.View) error {
+func (c *circle) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
+	_ = c.Directory(func(v circlestate.View) error {
 		p, ok = v.Placement(shard)
 		return nil
 	})
@@ -132,7 +132,7 @@ func (c *circle) isOut(box ident.BoxID) (out bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.standIn != nil {
 		return false
 	}
-	_ = c.Directory(func(v directory.View) error { // without records nobody is
+	_ = c.Directory(func(v circlestate.View) error { // without records nobody is
 		_, known := v.Roster().Box(box)
 		out = known && !v.Roster().Active(box)
 		return nil
@@ -153,12 +153,12 @@ func (c *circle) sources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID
 }
 
 // HoldsAlone reports whether it is known that no other box of the circle holds a space, by its placement or by a membership.
-func (c *circle) HoldsAlone(shard ident.ShardID, m member.Set) (alone bool) {
+func (c *circle) HoldsAlone(shard ident.ShardID, m confstate.Set) (alone bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.standIn != nil {
 		return false
 	}
 	boxes := slices.AppendSeq(c.holders(shard), maps.Values(m.Boxes))
-	err := c.Directory(func(v directory.View) error {
+	err := c.Directory(func(v circlestate.View) error {
 		p, _ := v.Placement(shard)
 		alone = p.NumberAt(c.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != c.cfg.Box && v.Roster().Active(b) })
 		return nil
@@ -175,7 +175,7 @@ func (c *circle) mayHold(rep *replica, box ident.BoxID) bool {
 // everybody returns the other boxes of the circle, by all that this box knows.
 func (c *circle) everybody() []ident.BoxID {
 	boxes := c.peers.Others()
-	_ = c.Directory(func(v directory.View) error { // without a circle there are none
+	_ = c.Directory(func(v circlestate.View) error { // without a circle there are none
 		for _, b := range v.Roster().Members() {
 			if b.ID != c.cfg.Box && !slices.Contains(boxes, b.ID) {
 				boxes = append(boxes, b.ID)
@@ -188,7 +188,7 @@ func (c *circle) everybody() []ident.BoxID {
 
 // removed reports whether the circle has removed a space for good.
 func (c *circle) removed(shard ident.ShardID) (removed bool) {
-	_ = c.Directory(func(v directory.View) error { // without a circle none was
+	_ = c.Directory(func(v circlestate.View) error { // without a circle none was
 		removed = v.Removed(shard)
 		return nil
 	})
@@ -202,7 +202,7 @@ func (c *circle) whose(ctx context.Context, shard ident.ShardID) (who ident.Acco
 	if err := c.Recall(ctx); err != nil {
 		return "", err
 	}
-	err = c.Directory(func(v directory.View) error {
+	err = c.Directory(func(v circlestate.View) error {
 		space, _ := v.Space(shard)
 		if who = space.Owner; shard == ident.CircleShard && v.Roster() != nil {
 			box, _ := v.Roster().Box(c.cfg.Box)
@@ -215,7 +215,7 @@ func (c *circle) whose(ctx context.Context, shard ident.ShardID) (who ident.Acco
 
 // ownSpace reports whether a space is that of the keeper of this box: it goes first.
 func (c *circle) ownSpace(id ident.ShardID) (own bool) {
-	_ = c.Directory(func(v directory.View) error { // without a directory nothing is known
+	_ = c.Directory(func(v circlestate.View) error { // without a directory nothing is known
 		box, _ := v.Roster().Box(c.cfg.Box)
 		space, ok := v.Space(id)
 		own = ok && box.Keeper != "" && space.Owner == box.Keeper
@@ -226,7 +226,7 @@ func (c *circle) ownSpace(id ident.ShardID) (own bool) {
 
 // houseName is the name of this box's house, for the names of files kept beside others.
 func (c *circle) houseName() (name string) {
-	_ = c.Directory(func(v directory.View) error { // without a circle there is none
+	_ = c.Directory(func(v circlestate.View) error { // without a circle there is none
 		r := v.Roster()
 		if r == nil {
 			return nil

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/peer"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/peer"
 )
 
 // ErrOldBox says that what was asked needs a level of formats that some box of the circle
@@ -18,17 +18,17 @@ var ErrOldBox = errors.New("a box of the circle must be updated first")
 
 // Level is Node.Level.
 func (c *circle) Level() uint64 {
-	return c.levelBy(directory.View.Formats)
+	return c.levelBy(circlestate.View.Formats)
 }
 
 // levelOf returns the level of formats that a box has said it reads. It is for what is sent
 // and never stored: until the circle has agreed, the box may still go back.
 func (c *circle) levelOf(box ident.BoxID) uint64 {
-	return c.levelBy(func(v directory.View) uint64 { return max(v.Formats(), v.BoxSettings(box).Reads) })
+	return c.levelBy(func(v circlestate.View) uint64 { return max(v.Formats(), v.BoxSettings(box).Reads) })
 }
 
-func (c *circle) levelBy(read func(directory.View) uint64) (level uint64) {
-	_ = c.Directory(func(v directory.View) error { // the first level is always right
+func (c *circle) levelBy(read func(circlestate.View) uint64) (level uint64) {
+	_ = c.Directory(func(v circlestate.View) error { // the first level is always right
 		level = read(v)
 		return nil
 	})

@@ -11,11 +11,11 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // files is one space of a circle under test.
@@ -137,7 +137,7 @@ func TestASpaceSwitchesByItselfWhenTheLastBoxIsUpdated(t *testing.T) {
 		f.together()
 		mustGet(f.T, f.ctx, f.c.Box("c"), f.space, "Maße (2)", []byte("2"))
 		wait(f.T, f.ctx, "nothing is left to do", func() (bool, error) { return f.c.Asleep(f.ctx, f.space) })
-		f.check(f.c.Box("b").Node.Directory(func(v directory.View) error {
+		f.check(f.c.Box("b").Node.Directory(func(v circlestate.View) error {
 			row, _ := v.Diary(2)[0].Numbered()
 			if _, twice := v.Diary(2)[1].Numbered(); twice || row.Whose != f.c.Box("a").Account || !slices.Equal(row.Paths, []string{"Maße (2)"}) {
 				return fmt.Errorf("the diary has %+v", v.Diary(2))

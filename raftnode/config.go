@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/recovery"
-	"redhen/raftnode/transport"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/raftlog"
+	"redhen/raftnode/storage/vfs"
 )
 
 // Config says what a Node stands on. All fields but the last group are needed.

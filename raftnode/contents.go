@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 // contents says which chunks the content of a file has, whether they are here, and brings them.
@@ -111,5 +111,5 @@ func (cs *contents) bring(ctx context.Context, space ident.ShardID, from []ident
 	if len(missing) == 0 {
 		return nil
 	}
-	return cs.exchange.Fetch(exchange.For(ctx, space), from, missing, func(chunk.Hash) {})
+	return cs.exchange.Fetch(chunksync.For(ctx, space), from, missing, func(chunk.Hash) {})
 }

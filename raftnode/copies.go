@@ -7,10 +7,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/peer"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/storage/kv"
 )
 
 // copies gives other boxes the states here, and fetches theirs: a peer copy is compared with the own state, or takes its place.
@@ -34,13 +34,13 @@ type stateCall struct {
 
 // stateReply offers a copy of the state as a file, or tells the placement.
 type stateReply struct {
-	Have      bool                `cbor:"1,keyasint,omitempty"`
-	Ref       snapshotRef         `cbor:"2,keyasint"`
-	Index     uint64              `cbor:"3,keyasint,omitempty"`
-	Placement directory.Placement `cbor:"4,keyasint"`
-	End       entry.Position      `cbor:"5,keyasint"`
-	Left      []snapshotRef       `cbor:"6,keyasint,omitempty"`
-	Branch    entry.Position      `cbor:"7,keyasint,omitzero"` // with Log, from level 2 on: how far a branch there goes, or went
+	Have      bool                  `cbor:"1,keyasint,omitempty"`
+	Ref       snapshotRef           `cbor:"2,keyasint"`
+	Index     uint64                `cbor:"3,keyasint,omitempty"`
+	Placement circlestate.Placement `cbor:"4,keyasint"`
+	End       entry.Position        `cbor:"5,keyasint"`
+	Left      []snapshotRef         `cbor:"6,keyasint,omitempty"`
+	Branch    entry.Position        `cbor:"7,keyasint,omitzero"` // with Log, from level 2 on: how far a branch there goes, or went
 }
 
 func (c *copies) serve(ctx context.Context, from ident.BoxID, q stateCall) (r stateReply, _ error) {
@@ -97,10 +97,10 @@ func (c *copies) askLog(ctx context.Context, box ident.BoxID, shard ident.ShardI
 }
 
 // askPlacement asks the others: what this box knows may be old.
-func (c *copies) askPlacement(ctx context.Context, shard ident.ShardID) (directory.Placement, error) {
+func (c *copies) askPlacement(ctx context.Context, shard ident.ShardID) (circlestate.Placement, error) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
-	best, found := directory.Placement{}, false
+	best, found := circlestate.Placement{}, false
 	for _, box := range c.peers.Others() {
 		var r stateReply
 		if c.line.Call(ctx, box, serviceState, stateCall{Shard: shard, Placement: true}, &r) == nil && r.Have &&

@@ -6,10 +6,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/storage/kv"
 )
 
 // counter keeps the sizes and counts of package tally up to date, and looks after replicas that are behind theirs.
@@ -44,21 +44,21 @@ func (ct *counter) measure() (again bool) {
 	return again
 }
 
-func (ct *counter) changedRows(since map[ident.ShardID]tally.Count) (rows []tally.Row, leftOut bool) {
+func (ct *counter) changedRows(since map[ident.ShardID]watermark.Count) (rows []watermark.Row, leftOut bool) {
 	replicas := ct.replicas.all()
 	for shard, rep := range replicas {
 		c, ok := rep.count()
 		if ok && c != since[shard] {
 			size, err := rep.size()
 			if ok = err == nil; ok { // else it is being mended, or given up
-				rows = append(rows, tally.Row{Count: c, Bytes: size})
+				rows = append(rows, watermark.Row{Count: c, Bytes: size})
 			}
 		}
 		leftOut = leftOut || !ok
 	}
 	for shard, c := range since {
 		if replicas[shard] == nil && c.Replica != 0 {
-			rows = append(rows, tally.Row{Count: tally.Count{Shard: shard}})
+			rows = append(rows, watermark.Row{Count: watermark.Count{Shard: shard}})
 		}
 	}
 	return rows, leftOut
@@ -79,18 +79,18 @@ func (r *replica) size() (size int64, err error) {
 // count returns the last entry applied, if the log has it on disk.
 // Invariant: it is committed, so this replica's log never again ends before it. The end of
 // the log would not do: a leader may take that back.
-func (r *replica) count() (tally.Count, bool) {
+func (r *replica) count() (watermark.Count, bool) {
 	index, term := r.State.Applied()
 	logged, err := r.Log.Term(index)
-	c := tally.Count{Shard: r.Shard, Replica: r.ID, At: entry.Position{Term: term, Index: index}}
+	c := watermark.Count{Shard: r.Shard, Replica: r.ID, At: entry.Position{Term: term, Index: index}}
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
 }
 
 // open notes where the logs end, and reads what is remembered of the others.
 func (ct *counter) open() {
-	var found []tally.Count
+	var found []watermark.Count
 	for shard, rep := range ct.replicas.all() {
-		found = append(found, tally.Count{Shard: shard, Replica: rep.ID, At: rep.LogEnd()})
+		found = append(found, watermark.Count{Shard: shard, Replica: rep.ID, At: rep.LogEnd()})
 	}
 	ct.tallies.Begin(found, ct.circle.Level() >= 2, ct.circle.everybody())
 	ct.tallies.Load(ct.folder.Path(statedir.Counts))

@@ -10,11 +10,11 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/member"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/watermark"
 )
 
 func TestFramesComeBackAndAreBounded(t *testing.T) {
@@ -52,7 +52,7 @@ func TestFramesComeBackAndAreBounded(t *testing.T) {
 func FuzzDecodeFrame(f *testing.F) {
 	f.Add(encodeFrame(&frame{Beat: &beat{Boot: 1}}))
 	f.Add(encodeFrame(&frame{Raft: []raftMessage{{1, []byte{8, 1}}}, Gone: []tellGone{{1, 1}}}))
-	f.Add(encodeFrame(&frame{Beat: &beat{Tally: &tally.News{Seq: 1, All: true, Rows: []tally.Row{{Bytes: 1}}, Yours: []tally.Count{{Shard: 2}}}}}))
+	f.Add(encodeFrame(&frame{Beat: &beat{Tally: &watermark.News{Seq: 1, All: true, Rows: []watermark.Row{{Bytes: 1}}, Yours: []watermark.Count{{Shard: 2}}}}}))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := decodeFrame(b)
@@ -63,7 +63,7 @@ func FuzzDecodeFrame(f *testing.F) {
 			t.Fatal("over the limit")
 		}
 		if fr.Beat != nil {
-			tally.New(0).Hear("box", fr.Beat.Boot, true, fr.Beat.Tally) // must not panic
+			watermark.New(0).Hear("box", fr.Beat.Boot, true, fr.Beat.Tally) // must not panic
 		}
 		for _, m := range fr.Raft {
 			_, _ = decodeRaft(m.Message) // must not panic
@@ -94,8 +94,8 @@ func TestABoxBringsOnlyItsOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := directory.Command{ID: [16]byte{1}, By: me, Diary: &directory.Entry{What: "box-admitted"}}
-	cb, err := directory.EncodeCommand(c)
+	c := circlestate.Command{ID: [16]byte{1}, By: me, Diary: &circlestate.Entry{What: "box-admitted"}}
+	cb, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestABoxBringsOnlyItsOwn(t *testing.T) {
 		{"unknown kind", me, swap(write, func(c *settleCall) { c.Entry.Kind = 3 }), false},
 		{"wrong key", me, swap(write, func(c *settleCall) { c.Key = "x" }), false},
 		{"garbage", me, swap(write, func(c *settleCall) { c.Entry.Body = []byte{1, 2} }), false},
-		{"too many holders", me, swap(write, func(c *settleCall) { c.Entry.Holders = make([]ident.ReplicaID, member.Max+1) }), false},
+		{"too many holders", me, swap(write, func(c *settleCall) { c.Entry.Holders = make([]ident.ReplicaID, confstate.Max+1) }), false},
 	}
 	for _, tt := range tests {
 		if err := mayBring(tt.from, tt.call); (err == nil) != tt.ok {

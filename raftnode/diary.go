@@ -8,9 +8,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // diary tells people, by rows in the circle's diary, what has happened to their files at this box.
@@ -26,7 +26,7 @@ const maxLossRows = 20
 
 // heedLoss counts the note of a replica that begins to run among Damaged, and has the diary tell of it, once.
 func (dy *diary) heedLoss(rep *replica) {
-	if !disk.Exists(dy.folder.ShardPath(rep.Shard, statedir.DotLoss)) {
+	if !replicadir.Exists(dy.folder.ShardPath(rep.Shard, statedir.DotLoss)) {
 		return
 	}
 	when, lost := dy.folder.Loss(rep.Shard)
@@ -49,14 +49,14 @@ func (dy *diary) untilTold(tell func(context.Context) error) {
 }
 
 func (dy *diary) tellLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
-	row := directory.Loss{Space: shard}
+	row := circlestate.Loss{Space: shard}
 	row.Whose, err = dy.circle.whose(ctx, shard)
 	for i := 0; err == nil && row.Whose != "" && i < maxLossRows && (i == 0 || len(lost) > 0); i++ {
-		some := min(len(lost), directory.MaxLoss)
+		some := min(len(lost), circlestate.MaxLoss)
 		if row.Paths, lost = lost[:some], lost[some:]; i == maxLossRows-1 {
 			row.More = len(lost)
 		}
-		_, err = dy.settler.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, shard, when, i)), Diary: row.Entry()})
+		_, err = dy.settler.Command(ctx, circlestate.Command{ID: catalog.Digest{}.And(fmt.Append(nil, shard, when, i)), Diary: row.Entry()})
 	}
 	return err
 }
@@ -64,13 +64,13 @@ func (dy *diary) tellLoss(ctx context.Context, shard ident.ShardID, when string,
 // tellNotSent has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
 // The diary needs the friends, who may be away for many starts: each says it under the same ID.
 func (dy *diary) tellNotSent(ctx context.Context, d DamagedJournal) error {
-	row := directory.Named{Fate: directory.NotSent, Names: slices.Compact(slices.Sorted(slices.Values(d.Lost)))}
+	row := circlestate.Named{Fate: circlestate.NotSent, Names: slices.Compact(slices.Sorted(slices.Values(d.Lost)))}
 	if row.Names = slices.DeleteFunc(row.Names, func(name string) bool { return name == "" }); len(row.Names) == 0 {
 		return nil
 	}
 	var err error
 	if row.Whose, err = dy.circle.whose(ctx, d.Space); err == nil && row.Whose != "" {
-		_, err = dy.settler.Command(ctx, directory.Command{ID: catalog.Digest{}.And(fmt.Append(nil, dy.cfg.Box, d.File)), Diary: row.Entry()})
+		_, err = dy.settler.Command(ctx, circlestate.Command{ID: catalog.Digest{}.And(fmt.Append(nil, dy.cfg.Box, d.File)), Diary: row.Entry()})
 	}
 	return err
 }
@@ -79,18 +79,18 @@ func (dy *diary) tellNotSent(ctx context.Context, d DamagedJournal) error {
 // number. Every replica says so, under one ID.
 func (dy *diary) switched(shard ident.ShardID, v catalog.View) {
 	dy.log.Info("space has switched", "shard", shard)
-	var row directory.Numbered
-	if row.Paths, row.More = v.Numbered(directory.MaxNumbered); len(row.Paths) == 0 {
+	var row circlestate.Numbered
+	if row.Paths, row.More = v.Numbered(circlestate.MaxNumbered); len(row.Paths) == 0 {
 		return
 	}
 	id := catalog.Digest{}.And(fmt.Append(nil, shard, row.Paths))
 	dy.untilTold(func(ctx context.Context) error { return dy.tellNumbered(ctx, shard, id, row) })
 }
 
-func (dy *diary) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row directory.Numbered) (err error) {
+func (dy *diary) tellNumbered(ctx context.Context, shard ident.ShardID, id [16]byte, row circlestate.Numbered) (err error) {
 	row.Whose, err = dy.circle.whose(ctx, shard)
 	if err == nil && row.Whose != "" {
-		_, err = dy.settler.Command(ctx, directory.Command{ID: id, Diary: row.Entry()})
+		_, err = dy.settler.Command(ctx, circlestate.Command{ID: id, Diary: row.Entry()})
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // tellEvery is the longest pause between two rows of the diary that name files.
@@ -23,7 +23,7 @@ type untold struct {
 }
 
 type tiding struct {
-	fate  directory.Fate
+	fate  circlestate.Fate
 	whose ident.AccountID
 }
 
@@ -62,11 +62,11 @@ func (dy *diary) run(ctx context.Context) {
 			began = time.Now()
 		}
 		for t, names := range dy.untold.take() {
-			if t.fate != directory.RoomMade { // a file may have been saved many times
+			if t.fate != circlestate.RoomMade { // a file may have been saved many times
 				slices.Sort(names)
 				names = slices.Compact(names)
 			}
-			c := directory.Command{Diary: directory.Named{Fate: t.fate, Whose: t.whose, Names: names}.Entry()}
+			c := circlestate.Command{Diary: circlestate.Named{Fate: t.fate, Whose: t.whose, Names: names}.Entry()}
 			rand.Read(c.ID[:])
 			for _, err := dy.settler.Command(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.settler.Command(ctx, c) {
 				dy.log.Debug("diary", "err", err)

@@ -3,8 +3,8 @@ package raftnode
 import (
 	"fmt"
 
-	"redhen/raftnode/disk"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // eras sees to shards whose history has split: it begins an era where most voters are lost, and has a replica of
@@ -27,5 +27,5 @@ func (e *eras) begin(g *group, note recovery.Era, then func(error)) {
 		return
 	}
 	e.log.Info("era begins", "shard", g.shard, "era", note.Era, "replica", note.New)
-	e.lifecycle.end(g.rep, exit{as: note.New, steps: func() error { return disk.InOrder(e.recovery.EraSteps(g.rep.Replica, note)) }, fatal: true, then: then})
+	e.lifecycle.end(g.rep, exit{as: note.New, steps: func() error { return replicadir.InOrder(e.recovery.EraSteps(g.rep.Replica, note)) }, fatal: true, then: then})
 }

@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/storage/kv"
 )
 
 // A space may go on in a new era while a replica of the old one goes on, too: it voted alone, and was only cut
@@ -56,7 +56,7 @@ func (e *eras) fetchLater(ctx context.Context, rep *replica) error {
 	if err == nil {
 		err = e.recovery.WithPeerCopy(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
-				m, err := member.Read(r)
+				m, err := confstate.Read(r)
 				if err == nil && m.Era <= rep.Members().Era {
 					err = errors.New("it has not heard of the new era")
 				}

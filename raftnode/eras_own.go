@@ -8,12 +8,12 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/kv"
 )
 
 // Refound is Node.Refound.
-func (e *eras) Refound(ctx context.Context, sign func(directory.View) (roster.Change, error)) error {
+func (e *eras) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginAlone(ctx, func() (*group, error) {
 		return ask(ctx, e.mail, func() (*group, error) {
 			if g := e.loop.groups[ident.CircleShard]; g != nil {

@@ -5,8 +5,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // A replica whose state has parted from its leader's makes it a branch (branches.go), and goes on with the
@@ -49,7 +49,7 @@ func (e *eras) part(g *group, from ident.BoxID, term, atLeast uint64) {
 // changeSides puts the state that was fetched in the place of the one here; on the loop.
 func (e *eras) changeSides(rep *replica, p recovery.Place) {
 	e.lifecycle.end(rep, exit{steps: func() error {
-		err := disk.InOrder(e.recovery.PartedSteps(rep.Replica, p))
+		err := replicadir.InOrder(e.recovery.PartedSteps(rep.Replica, p))
 		if err == nil {
 			e.log.Info("goes on with the state of the others", "shard", rep.Shard)
 			e.health.trouble(rep.Shard, nil)

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -318,7 +318,7 @@ func TestBoxesAndSpacesOfAPartedSideComeHome(t *testing.T) {
 		}
 		s.on(s.a, d)
 		s.whole()
-		allWell(s.T, s.c.Node.Directory(func(v directory.View) error {
+		allWell(s.T, s.c.Node.Directory(func(v circlestate.View) error {
 			if !v.Roster().Active(d.Key.BoxID()) {
 				s.Error("d is not in the circle")
 			}

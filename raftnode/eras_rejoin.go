@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/disk"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // ErrDecides says that this box decides for the circle, alone: the others, who went on without it, come home to it.
@@ -51,7 +51,7 @@ func (e *eras) rejoin(id ident.ReplicaID, then func(error)) {
 		then(errors.New("the records of the circle are being healed"))
 		return
 	}
-	steps := func() error { return disk.InOrder(e.recovery.RejoinSteps(rep.Replica, id)) }
+	steps := func() error { return replicadir.InOrder(e.recovery.RejoinSteps(rep.Replica, id)) }
 	e.lifecycle.end(rep, exit{as: id, steps: steps, fatal: rep.in() != logless, then: func(err error) {
 		if err == nil {
 			e.log.Info("back in the circle", "replica", id)

@@ -10,9 +10,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/member"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/replica/recovery"
 )
 
 // Why a takeover is not begun. Nothing was changed.
@@ -39,12 +39,12 @@ func (e *SurvivorError) Error() string {
 }
 
 // TakeOver is Node.TakeOver.
-func (e *eras) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error {
+func (e *eras) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginAlone(ctx, func() (*group, error) { return e.mayTakeOver(ctx, lost) }, sign)
 }
 
 // beginAlone begins an era of the circle's shard with the change that sign returns, if may gives its group.
-func (e *eras) beginAlone(ctx context.Context, may func() (*group, error), sign func(directory.View) (roster.Change, error)) error {
+func (e *eras) beginAlone(ctx context.Context, may func() (*group, error), sign func(circlestate.View) (roster.Change, error)) error {
 	for {
 		g, err := may()
 		if err != nil {
@@ -203,7 +203,7 @@ func (g *group) lostMost() bool {
 func (g *group) voterBoxes() []ident.BoxID {
 	ids := g.mem.Voters()
 	left := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.stillThere(g.boxOf(id)) })
-	if g.mem.Joint() && member.Most(ids, left) {
+	if g.mem.Joint() && confstate.Most(ids, left) {
 		ids = g.mem.Outgoing()
 	}
 	var boxes []ident.BoxID
@@ -223,18 +223,18 @@ func (e *eras) offer(ctx context.Context, rep *replica, voters, others []ident.B
 	if err := e.hasMost(ctx, rep, others, true); err != nil {
 		return err
 	}
-	var p directory.Placement
-	err := e.circle.Directory(func(v directory.View) error {
+	var p circlestate.Placement
+	err := e.circle.Directory(func(v circlestate.View) error {
 		p, _ = v.Placement(rep.Shard)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	out, err := e.settler.Command(ctx, directory.Command{BeginEra: &directory.BeginEra{
+	out, err := e.settler.Command(ctx, circlestate.Command{BeginEra: &circlestate.BeginEra{
 		Shard: rep.Shard, If: p.Version, Box: e.cfg.Box, Replica: recovery.NewNumber(p.Next), Voters: voters,
 	}})
-	if err == nil && out.Code != directory.Done {
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("era refused: %s", out.Code)
 	}
 	return err

@@ -11,14 +11,14 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
 // era is how often a shard went on without a majority, by the directory at a box.
 func era(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) (n uint64) {
 	t.Helper()
-	if err := b.Node.Directory(func(v directory.View) error {
+	if err := b.Node.Directory(func(v circlestate.View) error {
 		p, _ := v.Placement(shard)
 		n = p.Era
 		return nil
@@ -99,7 +99,7 @@ func TestATakeoverAsksThoseThatAreLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		until(t, ctx, "b decides", func() bool { return shardAt(t, ctx, b, ident.CircleShard).Leads })
-		if err := b.Node.Directory(func(v directory.View) error {
+		if err := b.Node.Directory(func(v circlestate.View) error {
 			if _, ok := v.SpaceByName("made-without-a"); !ok {
 				t.Error("what was decided is lost")
 			}
@@ -215,7 +215,7 @@ func TestATakeoverOutlivesForgottenNames(t *testing.T) {
 		}
 		until(t, ctx, "a decides again", func() bool { return shardAt(t, ctx, a, space).Leads })
 		mustGet(t, ctx, a, space, "alone", []byte("kept here"))
-		if err := a.Node.Directory(func(v directory.View) error {
+		if err := a.Node.Directory(func(v circlestate.View) error {
 			if _, ok := v.Space(made); !ok {
 				t.Error("what the circle decided is lost")
 			}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // inLaws is what another circle's records say of the marriage with which this box comes; zero where there was none.
@@ -13,9 +13,9 @@ type inLaws struct {
 	holders map[ident.ShardID][]ident.BoxID // of the spaces that both circles had: the boxes that were there before
 }
 
-func (e *eras) inLawsOf(theirs directory.View) (came inLaws) {
-	var m directory.Marriage
-	_ = e.circle.Directory(func(mine directory.View) error { // without a circle there is no marriage
+func (e *eras) inLawsOf(theirs circlestate.View) (came inLaws) {
+	var m circlestate.Marriage
+	_ = e.circle.Directory(func(mine circlestate.View) error { // without a circle there is no marriage
 		m, _ = theirs.MarriageOf(mine.Roster().Circle(), e.cfg.Box)
 		return nil
 	})
@@ -51,7 +51,7 @@ func (g *group) stillThere(box ident.BoxID) bool {
 		return false
 	}
 	var before ident.ReplicaID
-	_ = g.circle.Directory(func(v directory.View) error { // without a circle nobody came back
+	_ = g.circle.Directory(func(v circlestate.View) error { // without a circle nobody came back
 		before = v.Before(g.shard, box)
 		return nil
 	})

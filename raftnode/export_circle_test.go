@@ -10,14 +10,14 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/vfs"
 )
 
 // CommandAtAnyLevel proposes as a box does that took the level from a branch.
-func (n *Node) CommandAtAnyLevel(ctx context.Context, c directory.Command) error {
+func (n *Node) CommandAtAnyLevel(ctx context.Context, c circlestate.Command) error {
 	_, err := n.settler.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: wire.MustMarshal(c)})
 	return err
 }

@@ -8,17 +8,17 @@ import (
 	"path/filepath"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/chunk"
 )
 
 // ProposeRaw has the leader here propose an entry of any kind and body.
@@ -117,7 +117,7 @@ func (n *Node) NeededButByJournals(ctx context.Context) (map[chunk.Hash]bool, er
 
 // InterruptTakeover does so many steps of a takeover and leaves it there, as a power
 // cut would. It returns how many there are.
-func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error), steps int) (int, error) {
+func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error), steps int) (int, error) {
 	g, err := n.eras.mayTakeOver(ctx, lost)
 	if err != nil {
 		return 0, err
@@ -126,7 +126,7 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err != nil {
 		return 0, err
 	}
-	if err := onefile.Replace(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
+	if err := atomicfile.Replace(n.folder.ShardPath(g.shard, statedir.DotEra), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
 	return n.interrupt(ctx, g.rep, n.recovery.EraSteps(g.rep.Replica, note), steps)
@@ -146,13 +146,15 @@ func StatePath(dir string, shard ident.ShardID, id ident.ReplicaID) string {
 	return folderIn(dir).Replica(shard, id).Path
 }
 
-func folderIn(dir string) *disk.Folder { return &disk.Folder{Dir: filepath.Join(dir, statedir.Shards)} }
+func folderIn(dir string) *replicadir.Folder {
+	return &replicadir.Folder{Dir: filepath.Join(dir, statedir.Shards)}
+}
 
 // ForgetNames has the disk of a box that is down forget the last changes of names of a takeover: the state has its old
 // number again, and the note stands.
 func ForgetNames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
 	note := recovery.Era{Old: old, New: now, Era: era}
-	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), onefile.Replace(folderIn(dir).ShardPath(shard, statedir.DotEra), wire.MustMarshal(note)))
+	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), atomicfile.Replace(folderIn(dir).ShardPath(shard, statedir.DotEra), wire.MustMarshal(note)))
 }
 
 // Vouches reports whether the box vouches for a replica of another one.
@@ -177,7 +179,7 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 	}
 	all, err := n.recovery.MergeSteps()
 	if err == nil {
-		err = disk.InOrder(all[:min(steps, len(all))])
+		err = replicadir.InOrder(all[:min(steps, len(all))])
 	}
 	n.close()
 	return len(all), err
@@ -197,7 +199,7 @@ func (n *Node) InterruptSides(ctx context.Context, shard ident.ShardID, from ide
 func (n *Node) interrupt(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
 	return len(all), await(ctx, n.mail, func(done func(error)) {
 		n.lifecycle.end(rep, exit{steps: func() error {
-			done(disk.InOrder(all[:min(steps, len(all))]))
+			done(replicadir.InOrder(all[:min(steps, len(all))]))
 			<-n.lifetime.Done()
 			return nil
 		}})

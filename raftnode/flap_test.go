@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // A slow line that loses much comes and goes, and somebody looks all the time, as a program does that keeps a folder

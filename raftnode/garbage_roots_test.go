@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // TestWhatWaitsIsNoGarbage: what only a journal names, or only an entry of the log

@@ -16,10 +16,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // sweeper is a random run of three boxes that sweep every minute, and remove what

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/member"
-	"redhen/raftnode/raftlog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/storage/raftlog"
 )
 
 // group is the raft group of one replica of this box. It belongs to the Node's
@@ -23,7 +23,7 @@ type group struct {
 	shard ident.ShardID
 	id    ident.ReplicaID
 	rn    *raft.RawNode
-	mem   member.Set // as raft has it: every conf change applied so far
+	mem   confstate.Set // as raft has it: every conf change applied so far
 	hints map[ident.ReplicaID]ident.BoxID
 
 	lead       ident.ReplicaID
@@ -241,7 +241,7 @@ func (g *group) mayBe(from ident.BoxID, m *pb.Message) error {
 		}
 		return nil
 	}
-	if len(g.hints) >= member.Max {
+	if len(g.hints) >= confstate.Max {
 		clear(g.hints) // of replicas that are long members, or gone
 	}
 	g.hints[id] = from

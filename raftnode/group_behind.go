@@ -4,7 +4,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/entry"
 )
 
 // A replica whose log ends before its count (package tally) is behind: it stands in no election, and votes only

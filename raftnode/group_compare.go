@@ -10,9 +10,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/storage/kv"
 )
 
 // Raft takes it for granted that what was committed once is in the log of every later leader. A disk that

@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/entry"
 )
 
 // Raft's own timers are long, and stand still in a group that sleeps. A voter whose leader's box is overdue does not wait for

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
 )
 
 // Only a SetBox raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
@@ -21,16 +21,16 @@ func (l *loop) raiseLevel() {
 	if g == nil || !g.leads() || !g.allApplied() {
 		return
 	}
-	var again directory.SetBox
+	var again circlestate.SetBox
 	var ripe, mixed bool
-	err := l.circle.Directory(func(v directory.View) error {
+	err := l.circle.Directory(func(v circlestate.View) error {
 		again.Settings = v.BoxSettings(l.cfg.Box)
 		mixed = again.Settings.Reads > v.Level() && v.Roster().Active(l.cfg.Box)
 		ripe = mixed && v.Ripe()
 		return nil
 	})
 	if err == nil && mixed && g.withoutDoubt() && ripe {
-		c := directory.Command{By: l.cfg.Box, SetBox: &again}
+		c := circlestate.Command{By: l.cfg.Box, SetBox: &again}
 		rand.Read(c.ID[:])
 		g.saySettings(c)
 	}
@@ -39,7 +39,7 @@ func (l *loop) raiseLevel() {
 // mayPropose keeps a command out of the log that a box could not read, whatever its proposer took the level to be.
 // One that may raise the level waits until it is sure what all boxes read.
 func (g *group) mayPropose(body []byte) error {
-	c, err := directory.DecodeCommand(body)
+	c, err := circlestate.DecodeCommand(body)
 	switch level := g.circle.Level(); {
 	case err != nil:
 		return err
@@ -61,8 +61,8 @@ func (g *group) allApplied() bool {
 
 // withoutDoubt reports whether no box counts with what it read before it was admitted again, and else sees to that.
 func (g *group) withoutDoubt() bool {
-	var doubts []directory.Command
-	err := g.circle.Directory(func(v directory.View) error {
+	var doubts []circlestate.Command
+	err := g.circle.Directory(func(v circlestate.View) error {
 		doubts = v.Doubts()
 		return v.Err()
 	})
@@ -76,9 +76,9 @@ func (g *group) withoutDoubt() bool {
 }
 
 // saySettings proposes a SetBox that nobody waits for: what is lost is said again at a later beat.
-func (g *group) saySettings(c directory.Command) {
+func (g *group) saySettings(c circlestate.Command) {
 	c.Time = max(g.now().UnixMilli(), c.SetBox.Settings.Updating) // never refused, whatever clock set Updating
-	b, err := directory.EncodeCommand(c)
+	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
 		g.touch()
 		err = g.rn.Propose(entry.Entry{Kind: entry.Command, Body: b}.Encode())

@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -31,7 +31,7 @@ func withAnOldBox(t *testing.T, test func(t *testing.T, ctx context.Context, c *
 func TestNoNewCommandReachesTheLogOfAnOldBox(t *testing.T) {
 	withAnOldBox(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		b := c.Box("b")
-		cmd := directory.Command{ID: [16]byte{1}, By: b.Key.BoxID(), EndSpace: &directory.EndSpace{Space: 7}}
+		cmd := circlestate.Command{ID: [16]byte{1}, By: b.Key.BoxID(), EndSpace: &circlestate.EndSpace{Space: 7}}
 		if _, err := b.Node.Command(ctx, cmd); !errors.Is(err, raftnode.ErrOldBox) {
 			t.Errorf("got %v, want ErrOldBox", err)
 		}
@@ -72,9 +72,9 @@ func TestTheRiseUndoesNoSettings(t *testing.T) {
 		}
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()}) // the change waits in the log for more than a beat
 		time.AfterFunc(1200*time.Millisecond, c.Mesh.Heal)
-		allDone(t, a.Set(ctx, func(s *directory.BoxSettings) { s.Given = 5 }))
+		allDone(t, a.Set(ctx, func(s *circlestate.BoxSettings) { s.Given = 5 }))
 		time.Sleep(5 * time.Second)
-		allDone(t, a.Node.Directory(func(v directory.View) error {
+		allDone(t, a.Node.Directory(func(v circlestate.View) error {
 			if got := v.BoxSettings(a.Key.BoxID()).Given; got != 5 || v.Level() != 2 {
 				t.Errorf("given %d at level %d", got, v.Level())
 			}

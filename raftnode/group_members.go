@@ -10,7 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/placement"
 )
 
 // reconcile brings the memberships of the shards that this box leads nearer to

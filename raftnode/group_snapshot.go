@@ -14,7 +14,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
-	"redhen/raftnode/disk"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // snapshotRef is what a snapshot message carries instead of the state: where to
@@ -68,7 +68,7 @@ func (r *replica) makeSnapshot() {
 }
 
 // copyState copies a state into a file whose name begins with base.
-func (r *replica) copyState(of *disk.Replica, base string) (*ownSnapshot, error) {
+func (r *replica) copyState(of *replicadir.Replica, base string) (*ownSnapshot, error) {
 	path := fmt.Sprintf("%s%s%d", base, statedir.DotSnapshot, of.Applied())
 	c, err := of.State.Copy(path)
 	if err != nil {

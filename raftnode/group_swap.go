@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
 )
 
 // brake holds back, for a moment, writes whose chunks too few of the voters to come
@@ -28,7 +28,7 @@ func (b brake) pause() time.Duration {
 
 // brakes reports whether a write with these holders of its chunks must wait.
 func (g *group) brakes(holders []ident.ReplicaID) bool {
-	if len(holders) == 0 || !g.braking(g.brake.target) || member.Most(g.brake.target, holders) {
+	if len(holders) == 0 || !g.braking(g.brake.target) || confstate.Most(g.brake.target, holders) {
 		return false
 	}
 	g.brake.held = true
@@ -45,7 +45,7 @@ func (g *group) braking(target []ident.ReplicaID) bool {
 // A chunk is promised by an entry whose holders were a majority of the voters of its
 // time. Those that stay may be one of them alone, and the others miss it still.
 func (g *group) mayLeave(target []ident.ReplicaID) bool {
-	if !member.Most(target, g.heard(target)) {
+	if !confstate.Most(target, g.heard(target)) {
 		return false
 	}
 	// mutant: let a voter go whose chunks nobody has

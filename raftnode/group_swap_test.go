@@ -13,19 +13,19 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // refuse has the keeper of a box host these accounts no longer, and any other: their spaces move away
 // from a box that lives.
 func refuse(t *testing.T, ctx context.Context, b *raftnodetest.Box, accounts ...ident.AccountID) {
 	t.Helper()
-	out, err := b.Node.Command(ctx, directory.Command{SetBox: &directory.SetBox{
-		Settings: directory.BoxSettings{Refuses: accounts},
+	out, err := b.Node.Command(ctx, circlestate.Command{SetBox: &circlestate.SetBox{
+		Settings: circlestate.BoxSettings{Refuses: accounts},
 	}})
-	if err != nil || out.Code != directory.Done {
+	if err != nil || out.Code != circlestate.Done {
 		t.Fatalf("refuse an account at %s: %v %v", b.Name, out.Code, err)
 	}
 }
@@ -33,26 +33,26 @@ func refuse(t *testing.T, ctx context.Context, b *raftnodetest.Box, accounts ...
 // withdraw has the placements name a box no more, at once: it is the group's own care that nothing is lost by that.
 func withdraw(t *testing.T, ctx context.Context, b *raftnodetest.Box) {
 	t.Helper()
-	allDone(t, b.Set(ctx, func(s *directory.BoxSettings) { s.Leaving = true }))
+	allDone(t, b.Set(ctx, func(s *circlestate.BoxSettings) { s.Leaving = true }))
 }
 
 func wantCopies(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, copies int) {
 	t.Helper()
 	for tries := 1; ; tries++ { // its members may change in the same moment
-		var want directory.Space
-		if err := b.Node.Directory(func(v directory.View) error {
+		var want circlestate.Space
+		if err := b.Node.Directory(func(v circlestate.View) error {
 			want, _ = v.Space(space)
 			return nil
 		}); err != nil {
 			t.Fatal(err)
 		}
-		change := directory.PutSpace{Space: want, If: want.Version}
+		change := circlestate.PutSpace{Space: want, If: want.Version}
 		change.Space.Copies = copies
-		out, err := b.Node.Command(ctx, directory.Command{PutSpace: &change})
-		if err == nil && out.Code == directory.Done {
+		out, err := b.Node.Command(ctx, circlestate.Command{PutSpace: &change})
+		if err == nil && out.Code == circlestate.Done {
 			return
 		}
-		if err != nil || out.Code != directory.Changed || tries == 10 {
+		if err != nil || out.Code != circlestate.Changed || tries == 10 {
 			t.Fatalf("want %d copies: %v %v", copies, out.Code, err)
 		}
 	}

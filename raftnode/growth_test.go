@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // listener calls a function with everything that is logged.

@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // healer gets from other boxes what a replica has lost: its state (this file), or a place after a lost log (healer_log.go).
@@ -74,7 +74,7 @@ const restoreRetry = time.Minute
 // mayRestore reports whether another try may end otherwise: there is room again, or the other houses are gone for good.
 func (r *replica) mayRestore() bool {
 	if r.unrestored != nil {
-		return !errors.Is(r.unrestored, directory.ErrNoRoster) && r.cfg.Chunks.Lacks(0) == 0
+		return !errors.Is(r.unrestored, circlestate.ErrNoRoster) && r.cfg.Chunks.Lacks(0) == 0
 	}
 	return r.Shard != ident.CircleShard && r.circle.HoldsAlone(r.Shard, *cmp.Or(r.standIn, r).Members())
 }

@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
@@ -64,7 +64,7 @@ func (h *healer) seeNewest(ctx context.Context, shard ident.ShardID) error {
 // moveIn starts a replica in its new place; on the loop.
 func (h *healer) moveIn(rep *replica, p recovery.Place) {
 	h.lifecycle.end(rep, exit{as: p.ID, retryAfter: restoreRetry, steps: func() error {
-		err := disk.InOrder(h.recovery.RenumberSteps(rep.Replica, p))
+		err := replicadir.InOrder(h.recovery.RenumberSteps(rep.Replica, p))
 		if err == nil {
 			h.hasPlace(rep, p)
 		}
@@ -114,10 +114,10 @@ func (h *healer) newNumber(ctx context.Context, rep *replica) (ident.ReplicaID, 
 	}
 	try, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	out, err := h.settler.Command(try, directory.Command{SetPlacement: &directory.SetPlacement{
+	out, err := h.settler.Command(try, circlestate.Command{SetPlacement: &circlestate.SetPlacement{
 		Shard: rep.Shard, If: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), byNumber), Next: next + 1,
 	}})
-	if err == nil && out.Code != directory.Done {
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("new number refused: %s", out.Code)
 	}
 	return next, err

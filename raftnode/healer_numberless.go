@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/peer"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/replica/recovery"
 )
 
 // A box that was in a circle and has lost its states with the notes beside them does not know which numbers
@@ -60,7 +60,7 @@ func (h *healer) borrowRecords(ctx context.Context, id ident.ReplicaID, from []i
 	if err := h.copies.fetch(ctx, ident.CircleShard, from, id); err != nil {
 		return err
 	}
-	return onefile.Rename(h.folder.ShardPath(ident.CircleShard, statedir.DotTheirs), h.folder.Replica(ident.CircleShard, id).Path)
+	return atomicfile.Rename(h.folder.ShardPath(ident.CircleShard, statedir.DotTheirs), h.folder.Replica(ident.CircleShard, id).Path)
 }
 
 // renewOffers has the others offer the circle's records as they have them now, and returns those who have the

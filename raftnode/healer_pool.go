@@ -12,8 +12,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/peer"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/storage/kv"
 )
 
 // Where no holder of a shard has a state to give, each would wait for the others. But states are the same at all, and

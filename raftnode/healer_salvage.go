@@ -3,8 +3,8 @@ package raftnode
 import (
 	"fmt"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 // A log that was damaged is set aside, and a part of it can be read. Where one box voted alone, what can be

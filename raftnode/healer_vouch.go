@@ -13,11 +13,11 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
-	"redhen/raftnode/peer"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/kv"
 )
 
 // Of two voters, each was needed for every decision. So one that has its log knows all that the other,
@@ -179,8 +179,8 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 		return reply
 	}
 	now := all[0]
-	known := len(now.Boxes) == 0 || slices.ContainsFunc(all, func(m member.Set) bool { return m.Has(q.Replica) })
-	switch others := !slices.ContainsFunc(all, func(m member.Set) bool { return !m.DecidesWithout(q.Replica) }); {
+	known := len(now.Boxes) == 0 || slices.ContainsFunc(all, func(m confstate.Set) bool { return m.Has(q.Replica) })
+	switch others := !slices.ContainsFunc(all, func(m confstate.Set) bool { return !m.DecidesWithout(q.Replica) }); {
 	case now.Has(q.Replica) && now.Boxes[q.Replica] != from: // it asks for another box's
 	case !known && q.Era > now.Era: // the one here is of an era that is over
 		return vouchReply{}
@@ -196,10 +196,10 @@ func (r *replica) judge(from ident.BoxID, q vouchCall) vouchReply {
 }
 
 // memberships returns the membership that is in force, and those that the rest of the log leads to.
-func (r *replica) memberships() ([]member.Set, error) {
-	all := []member.Set{*r.Members()}
+func (r *replica) memberships() ([]confstate.Set, error) {
+	all := []confstate.Set{*r.Members()}
 	err := r.Tail(func(e *pb.Entry) error {
-		cc, err := member.ChangeOf(e)
+		cc, err := confstate.ChangeOf(e)
 		if err != nil || cc == nil {
 			return err
 		}

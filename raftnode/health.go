@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/entry"
 )
 
 // health is what has gone wrong at this box since its start, and what was made good.

@@ -13,8 +13,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
 )
 
 // damagedJournal has a box accept three writes apart, of which its disk then damages the second in all copies.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/chunk"
 )
 
 // lifecycle begins replicas, and ends them (lifecycle_end.go). When, the parts above it say.
@@ -23,12 +23,12 @@ type lifecycle struct {
 
 // begin creates a replica here; with a first membership when it is one of those
 // that begin the shard.
-func (lc *lifecycle) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *member.Set) error {
+func (lc *lifecycle) begin(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *confstate.Set) error {
 	return await(ctx, lc.mail, func(done func(error)) { done(lc.create(shard, id, first)) })
 }
 
 // create makes and starts a replica; on the loop.
-func (lc *lifecycle) create(shard ident.ShardID, id ident.ReplicaID, first *member.Set) error {
+func (lc *lifecycle) create(shard ident.ShardID, id ident.ReplicaID, first *confstate.Set) error {
 	if lc.replicas.get(shard) != nil {
 		return fmt.Errorf("shard %s: this box holds a replica already", shard)
 	}
@@ -41,7 +41,7 @@ func (lc *lifecycle) create(shard ident.ShardID, id ident.ReplicaID, first *memb
 	if err := lc.folder.ForgetLog(shard); err != nil { // what a replica given up earlier may have left
 		return err
 	}
-	if err := onefile.Remove(lc.folder.Replica(shard, id).Path + statedir.DotSecond); err != nil {
+	if err := atomicfile.Remove(lc.folder.Replica(shard, id).Path + statedir.DotSecond); err != nil {
 		return err
 	}
 	rep, err := lc.open(shard, id)
@@ -94,7 +94,7 @@ func (lc *lifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, er
 }
 
 // takeUp makes a replica of files that were opened.
-func (lc *lifecycle) takeUp(files *disk.Replica, found disk.Condition) *replica {
+func (lc *lifecycle) takeUp(files *replicadir.Replica, found replicadir.Condition) *replica {
 	r := lc.newReplica(files)
 	r.life, r.end = context.WithCancel(lc.lifetime)
 	r.unrestored, r.Applier.OnWrite = found.Unrestored, r.wrote
@@ -122,7 +122,7 @@ func (lc *lifecycle) takeUp(files *disk.Replica, found disk.Condition) *replica 
 }
 
 // newReplica returns one that can be read once it has reckoned.
-func (lc *lifecycle) newReplica(files *disk.Replica) *replica {
+func (lc *lifecycle) newReplica(files *replicadir.Replica) *replica {
 	r := &replica{Replica: files, base: lc.base, loop: lc.loop, work: newMail(), change: make(chan struct{})}
 	r.missing = newMissing(r)
 	return r

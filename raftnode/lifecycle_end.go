@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/raftlog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/raftlog"
 )
 
 // A replica ends in one way, whatever the reason: its group goes; what that gave to the log and to the applier is done; the
@@ -82,7 +82,7 @@ func (lc *lifecycle) lastSteps(rep *replica, e exit) {
 	case err != nil: // the disk is full, perhaps
 		lc.health.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
 		lc.mail.put(func() { e.then(err) })
-		if disk.Exists(rep.Path) {
+		if replicadir.Exists(rep.Path) {
 			next = rep.ID
 		}
 		if pause(rep.life, cmp.Or(e.retryAfter, retrySlow)) { // readers go on meanwhile, unless a step has closed the state
@@ -102,7 +102,7 @@ func (lc *lifecycle) succeed(rep *replica, id ident.ReplicaID, then func(error))
 		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
 	}
 	for wait := time.Duration(0); pause(lc.lifetime, wait); {
-		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.Directory(func(directory.View) error { return nil }), kv.ErrClosed) {
+		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.Directory(func(circlestate.View) error { return nil }), kv.ErrClosed) {
 			wait = retryMin // a space is restored with the circle's records
 			continue
 		}

@@ -14,13 +14,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/member"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/transport"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+	"redhen/raftnode/storage/raftlog"
+	"redhen/raftnode/storage/vfs"
 )
 
 // lone is one Node on a network with boxes that say only what a test says for them.
@@ -111,7 +111,7 @@ func (n *lone) do(fn func()) {
 // shard begins a shard with replica 1 here as its voter, and others as learners 2, 3, ….
 func (n *lone) shard(id ident.ShardID, others ...ident.BoxID) *group {
 	n.t.Helper()
-	m := member.Set{Conf: &pb.ConfState{Voters: []uint64{1}}, Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
+	m := confstate.Set{Conf: &pb.ConfState{Voters: []uint64{1}}, Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
 	for i, box := range others {
 		m.Conf.Learners = append(m.Conf.Learners, uint64(i+2))
 		m.Boxes[ident.ReplicaID(i+2)] = box
@@ -153,7 +153,7 @@ func (n *lone) worn(id ident.ShardID) {
 // following begins a shard here as a learner, of which another box has the vote.
 func (n *lone) following(id ident.ShardID, voter ident.BoxID) {
 	n.t.Helper()
-	m := member.Set{
+	m := confstate.Set{
 		Conf:  &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
 		Boxes: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box, 2: voter},
 	}

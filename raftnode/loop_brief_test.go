@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/network/watermark"
 )
 
 // Rule: a brief gives its beat again, to a quarter of a millisecond, whatever the two clocks show; what it cannot say goes whole.
 func TestABriefStandsForItsBeat(t *testing.T) {
 	var here, there briefing
 	now, ahead, digest := time.Date(2026, 1, 1, 0, 0, 0, 7, time.UTC).UnixNano(), int64(400*time.Hour), uint64(5)
-	send := func(news *tally.News, arrives bool) (short bool) {
+	send := func(news *watermark.News, arrives bool) (short bool) {
 		t.Helper()
 		now += int64(beatEvery) + 12345
 		want := beat{Boot: 1, Digest: digest, Sent: now, Echo: there.said.Sent, Lay: int64(300 * time.Millisecond), Tally: news}
@@ -49,7 +49,7 @@ func TestABriefStandsForItsBeat(t *testing.T) {
 	if send(nil, false) || send(nil, true) || !send(nil, true) {
 		t.Error("another digest goes whole until it has arrived, and no longer")
 	}
-	if send(&tally.News{}, true) {
+	if send(&watermark.News{}, true) {
 		t.Error("a tally was left out")
 	}
 	for _, jump := range []time.Duration{time.Hour, -time.Hour} {

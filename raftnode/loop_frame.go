@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/network/watermark"
 )
 
 // Limits of one frame between two boxes.
@@ -110,7 +110,7 @@ type beat struct {
 	Lay    int64  `cbor:"5,keyasint,omitempty"` // nanoseconds between its arrival and this beat
 
 	// Only in a circle of level 2: a box of level 1 refuses the whole frame.
-	Tally *tally.News `cbor:"6,keyasint,omitempty"`
+	Tally *watermark.News `cbor:"6,keyasint,omitempty"`
 }
 
 func (f frame) empty() bool {

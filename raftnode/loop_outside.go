@@ -5,7 +5,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // outside holds the boxes that have left the circle. Shards count such a box a while longer, and
@@ -18,7 +18,7 @@ type outsider struct {
 	stolen bool // nothing that it sends counts
 }
 
-func outsideOf(v directory.View) outside {
+func outsideOf(v circlestate.View) outside {
 	out := outside{}
 	for _, b := range v.Roster().Boxes() {
 		if b.Status != roster.StatusActive { // one that retires waits to hear that it has

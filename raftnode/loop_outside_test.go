@@ -8,9 +8,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // The other keepers declare the leader stolen while it runs, all in the same instant. Their boxes
@@ -34,7 +34,7 @@ func TestStolenLeader_IsReplaced(t *testing.T) {
 		}
 		wait(t, ctx, "the theft counts", func() (bool, error) { return c.Box("b").Standing(c.Box("a")).Status == roster.StatusStolen, nil })
 		began := time.Now()
-		if err := c.Box("b").Decide(ctx, directory.Command{Diary: &directory.Entry{What: "after-the-theft"}}); err != nil {
+		if err := c.Box("b").Decide(ctx, circlestate.Command{Diary: &circlestate.Entry{What: "after-the-theft"}}); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(began); took > 10*time.Second {

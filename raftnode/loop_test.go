@@ -18,13 +18,13 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/member"
-	"redhen/raftnode/outbox"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+	"redhen/raftnode/storage/vfs"
 )
 
 func TestAReplicaThatWasGivenUpWritesNothingMore(t *testing.T) {
@@ -116,7 +116,7 @@ func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
 	alone(t, func(t *testing.T, n *lone) {
 		g := n.shard(7)
 		for name, e := range map[string]entry.Entry{
-			"too many holders": {Kind: entry.Write, Holders: make([]ident.ReplicaID, member.Max+1)},
+			"too many holders": {Kind: entry.Write, Holders: make([]ident.ReplicaID, confstate.Max+1)},
 			"too large":        {Kind: entry.Write, Body: make([]byte, entry.Max)},
 		} {
 			n.do(func() {

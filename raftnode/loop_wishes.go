@@ -4,25 +4,25 @@ import (
 	"maps"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // wishes is all placements, decoded once for each state of the circle's records. It is the loop's.
 type wishes struct {
 	rep     *replica
 	applied uint64 // its state had at least so much
-	all     map[ident.ShardID]directory.Placement
+	all     map[ident.ShardID]circlestate.Placement
 }
 
 // of returns them as they are now, for reading alone; nil without a circle.
-func (w *wishes) of(c *circle) map[ident.ShardID]directory.Placement {
+func (w *wishes) of(c *circle) map[ident.ShardID]circlestate.Placement {
 	rep := c.replicas.get(ident.CircleShard)
 	if rep == nil {
 		return nil
 	}
 	if applied := rep.Applied(); w.rep != rep || w.applied != applied || w.all == nil {
 		*w = wishes{rep: rep, applied: applied}
-		_ = c.Directory(func(v directory.View) error { // what cannot be read is no wish
+		_ = c.Directory(func(v circlestate.View) error { // what cannot be read is no wish
 			w.all = maps.Collect(v.Placements())
 			return nil
 		})

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 // Mark says how much of a space a reader has been shown: a place in its history, and the writes above that which were not

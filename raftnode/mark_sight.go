@@ -4,10 +4,10 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/storage/kv"
 )
 
 // sight is what a replica shows a reader at one moment. It is good while its state is viewed.
@@ -38,7 +38,7 @@ func (l layers) writes() []catalog.Write {
 // point returns where the state is. Its last write may be one that was applied since.
 func (v sight) point() point {
 	p := point{era: v.rep.Members().Era, Position: v.at}
-	if past := member.PastOf(v.state.Reader); len(past) > 0 {
+	if past := confstate.PastOf(v.state.Reader); len(past) > 0 {
 		p.begun = past[len(past)-1].Next
 	}
 	if last := v.rep.lastWrite.Load(); last != nil {
@@ -148,7 +148,7 @@ func (v sight) reaches(p point) (err error) {
 // inherits judges a point of an earlier era by where that ended for this state.
 func (v sight) inherits(p point) error {
 	var begun uint64
-	for _, past := range member.PastOf(v.state.Reader) {
+	for _, past := range confstate.PastOf(v.state.Reader) {
 		// mutant: a later era has all of an earlier one
 		if past.Era == p.era && begun == p.begun && p.Index <= past.Index && p.Term <= past.Term {
 			return nil

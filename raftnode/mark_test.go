@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 func someExtents() []extent {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 // missing is the chunks that one replica should have and has not. It is computed,

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 // What the only box of a circle misses, nobody will bring. So it need not wait to say which files are broken.

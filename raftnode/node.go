@@ -14,13 +14,13 @@ import (
 	"fmt"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/outbox"
-	"redhen/raftnode/peer"
-	"redhen/raftnode/recovery"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/vfs"
 )
 
 // Node is one box's part in all its shards. Its exported methods are safe for
@@ -123,11 +123,11 @@ func (n *Node) wire() {
 
 // openAll opens the replicas and the journals found on disk.
 func (n *Node) openAll() error {
-	return disk.InOrder([]func() error{
+	return replicadir.InOrder([]func() error{
 		func() error { return vfs.OS{}.MkdirAll(n.folder.Dir) },
 		n.spaces.openJournals,
 		func() error {
-			return n.recovery.Start(n.cfg.Remains, func(r *disk.Replica, found disk.Condition) { n.replicas.put(n.lifecycle.takeUp(r, found)) })
+			return n.recovery.Start(n.cfg.Remains, func(r *replicadir.Replica, found replicadir.Condition) { n.replicas.put(n.lifecycle.takeUp(r, found)) })
 		},
 		n.branches.openAll,
 		n.spaces.openTails,

@@ -15,8 +15,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/raftnodetest/seeded"
 )
@@ -351,7 +351,7 @@ func TestDirectoryIsTheSameEverywhere(t *testing.T) {
 		for _, b := range c.All() {
 			until(t, ctx, "both boxes in the roster at "+b.Name, func() bool {
 				n := 0
-				err := b.Node.Directory(func(v directory.View) error {
+				err := b.Node.Directory(func(v circlestate.View) error {
 					if r := v.Roster(); r != nil {
 						n = len(r.Members())
 					}

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
@@ -23,7 +23,7 @@ func overwrite(t *testing.T, b *raftnodetest.Box, pattern string, content []byte
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(b.Dir(), statedir.Shards, pattern))
 	for _, f := range files {
-		if err := onefile.Replace(f, content); err != nil {
+		if err := atomicfile.Replace(f, content); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -116,7 +116,7 @@ func TestAnOldNoteOfTheWayPutsNothingAside(t *testing.T) {
 		}
 		together(t, ctx, c, space)
 		a.Stop()
-		if err := errors.Join(onefile.Keep(path, note), a.Start()); err != nil {
+		if err := errors.Join(atomicfile.Keep(path, note), a.Start()); err != nil {
 			t.Fatal(err)
 		}
 		if aside := branchesAt(t, a); len(aside) > 0 {

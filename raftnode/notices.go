@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // notices sees to copies that a keeper refuses, and to spaces that have none. The refusing box counts the hours of its
@@ -44,8 +44,8 @@ func (ns *notices) count(ctx context.Context) {
 }
 
 func (ns *notices) step(ctx context.Context, runs map[ident.AccountID]uncounted) {
-	var now, noted map[ident.AccountID]directory.Refusal
-	_ = ns.circle.Directory(func(v directory.View) error { // without a circle nobody is refused
+	var now, noted map[ident.AccountID]circlestate.Refusal
+	_ = ns.circle.Directory(func(v circlestate.View) error { // without a circle nobody is refused
 		now, noted = v.Notices(ns.cfg.Box), v.BoxSettings(ns.cfg.Box).Refusals
 		return nil
 	})
@@ -59,21 +59,21 @@ func (ns *notices) step(ctx context.Context, runs map[ident.AccountID]uncounted)
 			r.ran += noticeEvery
 		}
 		// mutant: a notice by the clock on the wall
-		hours := min(int64(max(r.ran, 0)/ns.cfg.NoticeHour), directory.NoticeHours)
+		hours := min(int64(max(r.ran, 0)/ns.cfg.NoticeHour), circlestate.NoticeHours)
 		if hours > 0 || !n.Noted(noted[who]) {
 			r.ran = min(r.ran, r.ran%ns.cfg.NoticeHour) // whatever the answer: it may count without one
-			ns.decide(ctx, directory.Command{CountNotice: &directory.CountNotice{Account: who, If: n.Version, Hours: hours}})
+			ns.decide(ctx, circlestate.Command{CountNotice: &circlestate.CountNotice{Account: who, If: n.Version, Hours: hours}})
 		}
 		runs[who] = r
 	}
 }
 
 // decide offers a command once; what is not done is found again at a later look.
-func (ns *notices) decide(ctx context.Context, c directory.Command) (done bool) {
+func (ns *notices) decide(ctx context.Context, c circlestate.Command) (done bool) {
 	ctx, end := context.WithTimeout(ctx, attemptFor)
 	defer end()
 	out, err := ns.settler.Command(ctx, c)
-	if done = err == nil && out.Code == directory.Done; !done {
+	if done = err == nil && out.Code == circlestate.Done; !done {
 		ns.log.Debug("notice waits", "outcome", string(out.Code), "err", err)
 	}
 	return done

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // askEvery is the least time between two questions of the planner to all boxes.
@@ -15,10 +15,10 @@ const askEvery = 4 * time.Second
 
 // doubt is a space of which no box may have anything.
 type doubt struct {
-	directory.LoseSpace
-	holders []ident.BoxID       // placed, and in the circle
-	circle  directory.Placement // of the circle's shard, which every member holds
-	roster  int                 // the length of the roster
+	circlestate.LoseSpace
+	holders []ident.BoxID         // placed, and in the circle
+	circle  circlestate.Placement // of the circle's shard, which every member holds
+	roster  int                   // the length of the roster
 }
 
 // heed returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
@@ -26,7 +26,7 @@ type doubt struct {
 // are to be asked again.
 func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, asks bool) {
 	var doubts []doubt
-	_ = ns.circle.Directory(func(v directory.View) error { // the planner has just read it
+	_ = ns.circle.Directory(func(v circlestate.View) error { // the planner has just read it
 		doubts = ns.doubts(v, boxes)
 		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.Lost(s.ID) })
 		release(v, boxes, spaces)
@@ -52,7 +52,7 @@ func (ns *notices) heed(ctx context.Context, boxes []placement.Box, spaces []pla
 
 // release tells each space at which boxes its notice is over. None is while a holder has yet to note its own as it holds:
 // by the copy that goes it may know that it need not begin again.
-func release(v directory.View, boxes []placement.Box, spaces []placement.Space) {
+func release(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	unnoted := map[int]bool{}
 	for _, b := range boxes {
 		all, noted := v.Notices(b.ID), v.BoxSettings(b.ID).Refusals
@@ -100,7 +100,7 @@ func (st Status) shard(id ident.ShardID) (sh ShardStatus) {
 // doubts returns the spaces whose only state may have left with a box. That box may be back by now:
 // if it merged after a takeover, its replicas have become branches. A space is not in doubt while its
 // first replica is placed, because that replica has a state or creates one.
-func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt) {
+func (ns *notices) doubts(v circlestate.View, boxes []placement.Box) (list []doubt) {
 	r := v.Roster()
 	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
 		return nil
@@ -108,7 +108,7 @@ func (ns *notices) doubts(v directory.View, boxes []placement.Box) (list []doubt
 	circle, _ := v.Placement(ident.CircleShard)
 	for _, s := range v.Spaces() {
 		p, _ := v.Placement(s.ID)
-		d, begun := doubt{LoseSpace: directory.LoseSpace{Space: s.ID, If: p.Version}, circle: circle, roster: r.Len()}, false
+		d, begun := doubt{LoseSpace: circlestate.LoseSpace{Space: s.ID, If: p.Version}, circle: circle, roster: r.Len()}, false
 		for _, one := range p.Replicas {
 			if r.Active(one.Box) {
 				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.Begins || int(one.ID) <= len(s.First)
@@ -142,7 +142,7 @@ func (ns *notices) judge(ctx context.Context, d doubt, answers []Status) {
 			ns.held[d.Space] = d.roster
 		}
 	}
-	if !mayExist && ns.decide(ctx, directory.Command{LoseSpace: &d.LoseSpace}) {
+	if !mayExist && ns.decide(ctx, circlestate.Command{LoseSpace: &d.LoseSpace}) {
 		ns.log.Warn("space is lost", "shard", d.Space)
 	}
 }
@@ -150,13 +150,13 @@ func (ns *notices) judge(ctx context.Context, d doubt, answers []Status) {
 // end has the last copies of a space go, whose notices are over and which none of the boxes takes.
 func (ns *notices) end(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
 	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
-	lose := directory.LoseSpace{Space: s.ID, If: version, Refused: true}
+	lose := circlestate.LoseSpace{Space: s.ID, If: version, Refused: true}
 	for _, b := range boxes {
 		if b.Active && !slices.Contains(b.Refuses, s.Owner) {
 			lose.Full = append(lose.Full, b.ID)
 		}
 	}
-	if ns.decide(ctx, directory.Command{LoseSpace: &lose}) {
+	if ns.decide(ctx, circlestate.Command{LoseSpace: &lose}) {
 		ns.log.Warn("last copy goes", "shard", s.ID)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -34,7 +34,7 @@ func inRefusing(t *testing.T, level uint64, fn func(refusing)) {
 
 func (r refusing) say(refuse bool, boxes ...string) {
 	for _, name := range boxes {
-		allDone(r.T, r.c.Box(name).Set(r.ctx, func(s *directory.BoxSettings) {
+		allDone(r.T, r.c.Box(name).Set(r.ctx, func(s *circlestate.BoxSettings) {
 			if s.Refuses = nil; refuse {
 				s.Refuses = []ident.AccountID{r.c.Box("a").Account}
 			}
@@ -44,8 +44,8 @@ func (r refusing) say(refuse bool, boxes ...string) {
 
 func (r refusing) read(boxes ...string) {
 	for _, name := range boxes {
-		read := directory.ReadRefusal{Box: r.c.Box(name).Key.BoxID(), Account: r.c.Box("a").Account}
-		mustCommand(r.T, r.ctx, r.c.Box("a"), directory.Command{ReadRefusal: &read})
+		read := circlestate.ReadRefusal{Box: r.c.Box(name).Key.BoxID(), Account: r.c.Box("a").Account}
+		mustCommand(r.T, r.ctx, r.c.Box("a"), circlestate.Command{ReadRefusal: &read})
 	}
 }
 
@@ -97,7 +97,7 @@ func TestNoCopyGoesForOneThatIsStillFetching(t *testing.T) {
 		until(r.T, r.ctx, "d knows the circle", func() bool { return d.Node.Level() == 2 })
 		d.Disk.SetCapacity(d.Disk.Used() + 1_500_000)
 		time.Sleep(20 * time.Second)
-		allDone(r.T, d.Node.Directory(func(v directory.View) error {
+		allDone(r.T, d.Node.Directory(func(v circlestate.View) error {
 			if p, _ := v.Placement(r.space); p.NumberAt(r.c.Box("b").Key.BoxID()) == 0 {
 				r.Error("b's copy is to go")
 			}
@@ -178,14 +178,14 @@ func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
 	withFiles(t, "a b", 2, func(f files) {
 		a, b := f.c.Box("a"), f.c.Box("b")
 		f.put("a", "photo", "bytes")
-		var p directory.Placement
-		f.check(a.Node.Directory(func(v directory.View) error {
+		var p circlestate.Placement
+		f.check(a.Node.Directory(func(v circlestate.View) error {
 			p, _ = v.Placement(f.space)
 			return nil
 		}))
 		p.Replicas[slices.IndexFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b.Key.BoxID() })].ID = p.Next
-		renumber := directory.SetPlacement{Shard: f.space, If: p.Version, Replicas: p.Replicas, Next: p.Next + 1}
-		if out, err := a.Node.Command(f.ctx, directory.Command{SetPlacement: &renumber}); err != nil || out.Code != directory.Done {
+		renumber := circlestate.SetPlacement{Shard: f.space, If: p.Version, Replicas: p.Replicas, Next: p.Next + 1}
+		if out, err := a.Node.Command(f.ctx, circlestate.Command{SetPlacement: &renumber}); err != nil || out.Code != circlestate.Done {
 			f.Fatalf("renumber: %v, %v", out.Code, err)
 		}
 		refuse(f.T, f.ctx, a, a.Account)

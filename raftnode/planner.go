@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/member"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // planner decides where replicas should be, while this box leads the circle's shard. The rules are package placement's.
@@ -56,7 +56,7 @@ func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 	var boxes []placement.Box
 	var spaces []placement.Space
 	versions := map[ident.ShardID]uint64{}
-	err := pl.circle.Directory(func(v directory.View) error {
+	err := pl.circle.Directory(func(v circlestate.View) error {
 		boxes, spaces = planInput(v, versions)
 		pl.addRoom(v, boxes, spaces)
 		return nil
@@ -66,7 +66,7 @@ func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 	}
 	spaces, open = pl.notices.heed(ctx, boxes, spaces)
 	changes := placement.Plan(boxes, spaces)
-	refused := pl.circle.Directory(func(v directory.View) error {
+	refused := pl.circle.Directory(func(v circlestate.View) error {
 		changes = withoutVotes(v, boxes, spaces, changes)
 		return nil
 	})
@@ -78,14 +78,14 @@ func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 			pl.notices.end(ctx, boxes, spaces, c.Shard, versions[c.Shard])
 			continue
 		}
-		out, err := pl.settler.Command(ctx, directory.Command{SetPlacement: &directory.SetPlacement{
+		out, err := pl.settler.Command(ctx, circlestate.Command{SetPlacement: &circlestate.SetPlacement{
 			Shard: c.Shard, If: versions[c.Shard], Replicas: c.Replicas, Next: c.Next,
 		}})
 		if err != nil {
 			return true, err
 		}
 		pl.log.Info("placement", "shard", c.Shard, "why", c.Why, "outcome", string(out.Code))
-		if out.Code != directory.Done {
+		if out.Code != circlestate.Done {
 			refused = fmt.Errorf("placement of shard %s: %s", c.Shard, out.Code)
 		}
 	}
@@ -95,8 +95,8 @@ func (pl *planner) plan(ctx context.Context) (open bool, _ error) {
 // renumber has the circle give new numbers to those replicas of a placement whose numbers the membership has at other
 // boxes: two sides of the circle that had parted gave them out, and the shard went on with the one that gave way. Only the
 // shard's leader can tell, which asks again with each beat.
-func (pl *planner) renumber(shard ident.ShardID, p directory.Placement, m member.Set) {
-	set := directory.SetPlacement{Shard: shard, If: p.Version, Replicas: slices.Clone(p.Replicas), Next: p.Next}
+func (pl *planner) renumber(shard ident.ShardID, p circlestate.Placement, m confstate.Set) {
+	set := circlestate.SetPlacement{Shard: shard, If: p.Version, Replicas: slices.Clone(p.Replicas), Next: p.Next}
 	for id := range m.Boxes {
 		set.Next = max(set.Next, id+1)
 	}
@@ -109,7 +109,7 @@ func (pl *planner) renumber(shard ident.ShardID, p directory.Placement, m member
 	pl.spawn(func(life context.Context) {
 		ctx, end := context.WithTimeout(life, attemptFor)
 		defer end()
-		if out, err := pl.settler.Command(ctx, directory.Command{SetPlacement: &set}); err == nil {
+		if out, err := pl.settler.Command(ctx, circlestate.Command{SetPlacement: &set}); err == nil {
 			pl.log.Info("placement", "shard", shard, "why", "a number at two boxes", "outcome", string(out.Code))
 		}
 	})
@@ -118,7 +118,7 @@ func (pl *planner) renumber(shard ident.ShardID, p directory.Placement, m member
 // First is Node.First.
 func (pl *planner) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
 	var first []placement.Replica
-	err := pl.circle.Directory(func(v directory.View) error {
+	err := pl.circle.Directory(func(v circlestate.View) error {
 		boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
 		pl.addSizes(spaces)
 		pl.leaveOutSilent(boxes)
@@ -141,7 +141,7 @@ func (pl *planner) leaveOutSilent(boxes []placement.Box) {
 	}
 }
 
-func planInput(v directory.View, versions map[ident.ShardID]uint64) ([]placement.Box, []placement.Space) {
+func planInput(v circlestate.View, versions map[ident.ShardID]uint64) ([]placement.Box, []placement.Space) {
 	var boxes []placement.Box
 	r := v.Roster()
 	for _, b := range r.Boxes() {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 const (
@@ -56,7 +56,7 @@ func (pl *planner) rebalance(ctx context.Context, boxes []placement.Box, spaces 
 
 // mayRebalance reports whether sizes are known, and no split, merge or removal is being decided.
 func (pl *planner) mayRebalance() (may bool) {
-	_ = pl.circle.Directory(func(v directory.View) error { // the planner has just read it
+	_ = pl.circle.Directory(func(v circlestate.View) error { // the planner has just read it
 		e, _ := v.Engagement()
 		may = v.Level() >= 2 && len(v.Petitions()) == 0 && !e.Holds()
 		return nil

@@ -6,8 +6,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // Boxes that part are shut out at once, so those that stay must be able to decide without them before. A parting that
@@ -15,7 +15,7 @@ import (
 // when the membership has followed. They keep their copies of spaces, which go on at both sides.
 
 // withoutVotes returns a plan in which boxes that are about to part have no vote in the circle's shard.
-func withoutVotes(v directory.View, boxes []placement.Box, spaces []placement.Space, plan []placement.Change) []placement.Change {
+func withoutVotes(v circlestate.View, boxes []placement.Box, spaces []placement.Space, plan []placement.Change) []placement.Change {
 	parts := v.Parts()
 	if len(parts) == 0 {
 		return plan
@@ -40,7 +40,7 @@ func goes(part roster.Change, box ident.BoxID) bool {
 // finishPartings makes the first parting that waits, if the boxes that stay, and are heard, decide without those that go.
 func (pl *planner) finishPartings(ctx context.Context) (waits bool, _ error) {
 	var parts []roster.Change
-	err := pl.circle.Directory(func(v directory.View) error {
+	err := pl.circle.Directory(func(v circlestate.View) error {
 		parts = v.Parts()
 		return nil
 	})
@@ -53,7 +53,7 @@ func (pl *planner) finishPartings(ctx context.Context) (waits bool, _ error) {
 	if m := rep.Members(); !m.Majority(m.At(stays)) {
 		return true, nil
 	}
-	out, err := pl.settler.Command(ctx, directory.Command{Roster: &directory.RosterChange{Change: parts[0]}})
+	out, err := pl.settler.Command(ctx, circlestate.Command{Roster: &circlestate.RosterChange{Change: parts[0]}})
 	if err == nil {
 		pl.log.Info("boxes part", "outcome", string(out.Code))
 	}

@@ -2,13 +2,13 @@ package raftnode
 
 import (
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // addRoom gives a plan the sizes of spaces and the room of boxes, as far as they were told. Below level 2 none is,
 // and nothing moves for room.
-func (pl *planner) addRoom(v directory.View, boxes []placement.Box, spaces []placement.Space) {
+func (pl *planner) addRoom(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	rooms := pl.tallies.Rooms(pl.cfg.Box)
 	for i := range boxes {
 		b, set, told := &boxes[i], v.BoxSettings(boxes[i].ID), rooms[boxes[i].ID]
@@ -34,7 +34,7 @@ func (pl *planner) addSizes(spaces []placement.Space) {
 
 // Lacks is Node.Lacks.
 func (pl *planner) Lacks() (list []placement.Lack) {
-	_ = pl.circle.Directory(func(v directory.View) error { // without a circle nothing lacks
+	_ = pl.circle.Directory(func(v circlestate.View) error { // without a circle nothing lacks
 		if v.Roster() != nil && v.Formats() >= 2 {
 			boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
 			pl.addRoom(v, boxes, spaces)

@@ -20,14 +20,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
-	"redhen/raftnode/vfs"
-	"redhen/raftnode/vfs/vfstest"
+	"redhen/raftnode/storage/vfs"
+	"redhen/raftnode/storage/vfs/vfstest"
 )
 
 // TestPowerCuts records every write and flush of a real box under load, with strace, bbolt
@@ -186,7 +186,7 @@ func votesAreLost(t *testing.T, b *raftnodetest.Box) {
 		t.Fatalf("states: %v, %v", states, err)
 	}
 	for _, path := range states {
-		if err := onefile.Replace(path+".lost", nil); err != nil {
+		if err := atomicfile.Replace(path+".lost", nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // serviceHint is the service by which a writer's box says where a chunk has arrived whose

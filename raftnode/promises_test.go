@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // check holds a run to its promises, after everything has healed.

@@ -11,8 +11,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -27,10 +27,10 @@ const (
 
 // sharing is what was asked for. One goroutine writes it, and the checker reads it when that has ended.
 type sharing struct {
-	albums []directory.Space // as they were made
+	albums []circlestate.Space // as they were made
 	guests []ident.AccountID
 	past   int // so many of them are meant no more
-	links  []directory.Link
+	links  []circlestate.Link
 	deeds  []deed
 	photos []photo
 }
@@ -73,29 +73,29 @@ func (w *world) shareOnce(rng *rand.Rand, b *raftnodetest.Box, n *raftnode.Node,
 	case !ok || k < 2:
 		id := ident.AccountID(fmt.Sprintf("%016x", len(s.guests)+1))
 		s.guests = append(s.guests, id)
-		w.decide(b, deed{}, directory.Command{PutAccount: &directory.PutAccount{Account: directory.Account{ID: id, Name: fmt.Sprint("guest", len(s.guests)), Password: []byte{1}}}})
+		w.decide(b, deed{}, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: circlestate.Account{ID: id, Name: fmt.Sprint("guest", len(s.guests)), Password: []byte{1}}}})
 	case k < 3:
-		w.decide(b, deed{kind: leaves, who: guest.ID}, directory.Command{RemoveAccount: &directory.RemoveAccount{ID: guest.ID, If: guest.Version}})
+		w.decide(b, deed{kind: leaves, who: guest.ID}, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, If: guest.Version}})
 	case k < 4 && len(s.albums) < maxAlbums-1:
 		w.makeAlbum(b, n, guest.ID)
 	case k < 7:
 		w.makeLink(b, album, guest.ID)
 	case k < 9 && len(s.links) > 0:
 		l := s.links[len(s.links)-1-rng.IntN(min(len(s.links), 3))]
-		w.decide(b, deed{kind: dropsLink, link: l.Hash}, directory.Command{DropLink: &directory.DropLink{Space: l.Space, Hash: l.Hash}})
-	case k < 12 && album.May(guest.ID) >= directory.Add:
+		w.decide(b, deed{kind: dropsLink, link: l.Hash}, circlestate.Command{DropLink: &circlestate.DropLink{Space: l.Space, Hash: l.Hash}})
+	case k < 12 && album.May(guest.ID) >= circlestate.Add:
 		w.addPhoto(b, n, album.ID, guest.ID)
 	default:
-		may := []directory.Right{directory.Nothing, directory.Nothing, directory.Look, directory.Add, directory.Care}[rng.IntN(5)]
+		may := []circlestate.Right{circlestate.Nothing, circlestate.Nothing, circlestate.Look, circlestate.Add, circlestate.Care}[rng.IntN(5)]
 		w.decide(b, deed{kind: setsRight, album: album.ID, who: guest.ID, may: may},
-			directory.Command{SetMember: &directory.SetMember{Space: album.ID, Account: guest.ID, May: may}})
+			circlestate.Command{SetMember: &circlestate.SetMember{Space: album.ID, Account: guest.ID, May: may}})
 	}
 }
 
 // drawGuest draws one of the latest guests that a box knows, and one of its albums.
-func (w *world) drawGuest(rng *rand.Rand, n *raftnode.Node) (guest directory.Account, album directory.Space, ok bool) {
-	var known []directory.Account
-	_ = n.Directory(func(v directory.View) error { // without a circle it knows nobody
+func (w *world) drawGuest(rng *rand.Rand, n *raftnode.Node) (guest circlestate.Account, album circlestate.Space, ok bool) {
+	var known []circlestate.Account
+	_ = n.Directory(func(v circlestate.View) error { // without a circle it knows nobody
 		for _, id := range slices.Backward(w.sharing.guests[w.sharing.past:]) {
 			if a, ok := v.Account(id); ok && !a.Removed && len(known) < latestGuests {
 				known = append(known, a)
@@ -120,19 +120,19 @@ func (w *world) makeAlbum(b *raftnodetest.Box, n *raftnode.Node, owner ident.Acc
 		return
 	}
 	keeper := w.c.All()[0].Account
-	album := directory.Space{ID: id, Name: directory.AlbumName(id), Owner: owner, Members: []directory.Member{{Account: keeper, May: directory.Look}}}
+	album := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Owner: owner, Members: []circlestate.Member{{Account: keeper, May: circlestate.Look}}}
 	w.sharing.albums = append(w.sharing.albums, album)
-	w.decide(b, deed{kind: setsRight, album: id, who: owner, may: directory.Care}, directory.Command{CreateSpace: &directory.NewSpace{Space: album, Replicas: first}})
+	w.decide(b, deed{kind: setsRight, album: id, who: owner, may: circlestate.Care}, circlestate.Command{CreateSpace: &circlestate.NewSpace{Space: album, Replicas: first}})
 }
 
 // makeLink has a guest make one, or else the owner.
-func (w *world) makeLink(b *raftnodetest.Box, album directory.Space, by ident.AccountID) {
-	if album.May(by) < directory.Care {
+func (w *world) makeLink(b *raftnodetest.Box, album circlestate.Space, by ident.AccountID) {
+	if album.May(by) < circlestate.Care {
 		by = album.Owner
 	}
-	l := directory.Link{Hash: sha256.Sum256(fmt.Append(nil, len(w.sharing.links))), Space: album.ID, Look: true, By: by}
+	l := circlestate.Link{Hash: sha256.Sum256(fmt.Append(nil, len(w.sharing.links))), Space: album.ID, Look: true, By: by}
 	w.sharing.links = append(w.sharing.links, l)
-	w.decide(b, deed{kind: makesLink, link: l.Hash}, directory.Command{PutLink: &directory.PutLink{Link: l}})
+	w.decide(b, deed{kind: makesLink, link: l.Hash}, circlestate.Command{PutLink: &circlestate.PutLink{Link: l}})
 }
 
 func (w *world) addPhoto(b *raftnodetest.Box, n *raftnode.Node, album ident.ShardID, by ident.AccountID) {
@@ -149,7 +149,7 @@ func (w *world) addPhoto(b *raftnodetest.Box, n *raftnode.Node, album ident.Shar
 }
 
 // decide has a box hand a command in, and notes the deed unless it is sure to have changed nothing.
-func (w *world) decide(b *raftnodetest.Box, d deed, c directory.Command) {
+func (w *world) decide(b *raftnodetest.Box, d deed, c circlestate.Command) {
 	life, before := b.Life(), w.sideOf(b)
 	n, err := b.Running()
 	if err != nil {
@@ -159,7 +159,7 @@ func (w *world) decide(b *raftnodetest.Box, d deed, c directory.Command) {
 	defer end()
 	d.began = time.Now()
 	out, err := n.Command(ctx, c)
-	if err == nil && out.Code != directory.Done || errors.Is(err, raftnode.ErrOldBox) {
+	if err == nil && out.Code != circlestate.Done || errors.Is(err, raftnode.ErrOldBox) {
 		return
 	}
 	d.ended, d.side = time.Now(), w.sideOf(b)
@@ -174,7 +174,7 @@ func (w *world) sideOf(b *raftnodetest.Box) side {
 	s := side{box: b.Name, fork: w.forks, split: w.apart || w.cards}
 	w.mu.Unlock()
 	if n, err := b.Running(); err == nil && s.split && !w.cards {
-		_ = n.Directory(func(v directory.View) error { // without a circle it decides nothing
+		_ = n.Directory(func(v circlestate.View) error { // without a circle it decides nothing
 			s.alone = len(v.Roster().Members()) == 1
 			return nil
 		})

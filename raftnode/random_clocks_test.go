@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // The faults of the two stories. "Apart": at the house that is left, while the other is
@@ -266,7 +266,7 @@ func (w *world) theft(_, _ *raftnodetest.Box) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 	defer cancel()
-	if _, err := other.Node.Command(ctx, directory.Command{Diary: &directory.Entry{What: "after-the-theft"}}); err != nil {
+	if _, err := other.Node.Command(ctx, circlestate.Command{Diary: &circlestate.Entry{What: "after-the-theft"}}); err != nil {
 		w.Fatalf("the circle decides nothing after its leader was stolen: %v", err)
 	}
 	w.burn(leader)

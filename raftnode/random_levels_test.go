@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -55,8 +55,8 @@ func (w *world) tell(b *raftnodetest.Box) (risen bool) {
 	if err != nil {
 		return false
 	}
-	settings := directory.BoxSettings{Reads: 2}
-	_ = n.Directory(func(v directory.View) error { // without a circle there is nobody to tell
+	settings := circlestate.BoxSettings{Reads: 2}
+	_ = n.Directory(func(v circlestate.View) error { // without a circle there is nobody to tell
 		settings = v.BoxSettings(b.Key.BoxID())
 		return nil
 	})
@@ -64,7 +64,7 @@ func (w *world) tell(b *raftnodetest.Box) (risen bool) {
 		settings.Reads = 2
 		ctx, end := context.WithTimeout(w.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.Command(ctx, directory.Command{SetBox: &directory.SetBox{Settings: settings}}) // or next time
+		_, _ = n.Command(ctx, circlestate.Command{SetBox: &circlestate.SetBox{Settings: settings}}) // or next time
 	}
 	return n.Level() == 2
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -179,7 +179,7 @@ func (m *match) workOnce(ctx context.Context, b *raftnodetest.Box, rng *rand.Ran
 	put := err == nil && !out.Status.Refused() && life == b.Life()
 	ctx, end := context.WithTimeout(ctx, 5*time.Second)
 	defer end()
-	made := n < directory.MaxDevices && b.Decide(ctx, directory.Command{AddDevice: &directory.AddDevice{Account: b.Account, Device: directory.Device{ID: name}}}) == nil && life == b.Life()
+	made := n < circlestate.MaxDevices && b.Decide(ctx, circlestate.Command{AddDevice: &circlestate.AddDevice{Account: b.Account, Device: circlestate.Device{ID: name}}}) == nil && life == b.Life()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if put {
@@ -284,7 +284,7 @@ func (m *match) checkAll() {
 		wait(m.T, m.ctx, "complete", func() (bool, error) { return m.c.Complete(m.ctx, space) })
 		wait(m.T, m.ctx, "the same", func() (bool, error) { return m.c.Same(space) })
 		want := len(all)
-		allWell(m.T, all[0].Look(func(v directory.View) {
+		allWell(m.T, all[0].Look(func(v circlestate.View) {
 			if s, ok := v.Space(space); ok {
 				want = min(want, s.WantedCopies())
 			}
@@ -301,9 +301,9 @@ func (m *match) checkAll() {
 			mustGet(m.T, m.ctx, b, f.space, f.name, f.data())
 		}
 	}
-	allWell(m.T, all[0].Look(func(v directory.View) {
+	allWell(m.T, all[0].Look(func(v circlestate.View) {
 		for id, whose := range m.devices {
-			if a, _ := v.Account(whose); !slices.ContainsFunc(a.Devices, func(d directory.Device) bool { return d.ID == id }) {
+			if a, _ := v.Account(whose); !slices.ContainsFunc(a.Devices, func(d circlestate.Device) bool { return d.ID == id }) {
 				m.Errorf("the password %s was made, and is not there", id)
 			}
 		}

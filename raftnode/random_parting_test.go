@@ -13,8 +13,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -200,7 +200,7 @@ func (q *quarrel) check(side []*raftnodetest.Box) {
 	}
 	for _, b := range side {
 		until(q.T, q.ctx, b.Name+" decides", func() bool {
-			return b.Set(q.ctx, func(*directory.BoxSettings) {}) == nil
+			return b.Set(q.ctx, func(*circlestate.BoxSettings) {}) == nil
 		})
 		for _, space := range q.spaces {
 			n := 0
@@ -244,7 +244,7 @@ func (q *quarrel) tellHowItStands() {
 	for _, b := range q.c.Up() {
 		st, _ := b.Node.Status(q.ctx) // an empty one says that, too
 		q.Logf("%s is %s; place among those who go: %d", b.Name, b.Key.BoxID().Short(), slices.Index(q.going, b))
-		_ = b.Node.Directory(func(v directory.View) error {
+		_ = b.Node.Directory(func(v circlestate.View) error {
 			for _, sh := range st.Shards {
 				p, _ := v.Placement(sh.Shard)
 				q.Logf("  %+v\n  placed: %+v", sh, p)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // noticeHour makes 30 days pass in 18 seconds.
@@ -52,7 +52,7 @@ func (w *world) aWillingHouseHasAll() (bool, error) {
 // allIsAtWillingHouses is that for the circle of a box.
 func allIsAtWillingHouses(ctx context.Context, at *raftnodetest.Box) (bool, error) {
 	willing := map[ident.ShardID][]ident.BoxID{}
-	err := at.Node.Directory(func(v directory.View) error {
+	err := at.Node.Directory(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
 			var boxes []ident.BoxID
 			for _, b := range v.Roster().Members() {
@@ -96,7 +96,7 @@ type refusals struct {
 
 	guard  sync.Mutex // guards what follows
 	said   map[ident.BoxID]*refusal
-	placed directory.Placement
+	placed circlestate.Placement
 }
 
 // refusal has the earliest moments at which the circle can have heard of something.
@@ -175,7 +175,7 @@ func (r *refusals) allRefuse() {
 // beginAlbumsAnew does for the person's albums, which all have refused too, what was done for the space.
 func (r *refusals) beginAlbumsAnew(b *raftnodetest.Box) error {
 	var lost []ident.ShardID
-	err := b.Node.Directory(func(v directory.View) error {
+	err := b.Node.Directory(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
 			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.Loss != nil {
 				lost = append(lost, s.ID)
@@ -219,7 +219,7 @@ func (r *refusals) read(b *raftnodetest.Box) {
 	if n, err := r.anyOne().Running(); err == nil {
 		ctx, end := context.WithTimeout(r.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.Command(ctx, directory.Command{ReadRefusal: &directory.ReadRefusal{Box: b.Key.BoxID(), Account: r.owner}}) // or not
+		_, _ = n.Command(ctx, circlestate.Command{ReadRefusal: &circlestate.ReadRefusal{Box: b.Key.BoxID(), Account: r.owner}}) // or not
 	}
 }
 
@@ -227,7 +227,7 @@ func (r *refusals) say(b *raftnodetest.Box, refuses ...ident.AccountID) (done bo
 	defer r.ownSettings()()
 	ctx, end := context.WithTimeout(r.ctx, 5*time.Second)
 	defer end()
-	return b.Set(ctx, func(s *directory.BoxSettings) { s.Refuses = refuses }) == nil
+	return b.Set(ctx, func(s *circlestate.BoxSettings) { s.Refuses = refuses }) == nil
 }
 
 // note changes what is known of a box, after all that happened before was judged.
@@ -242,7 +242,7 @@ func (r *refusals) note(b *raftnodetest.Box, change func(*refusal) *refusal) {
 func (r *refusals) look() {
 	for _, b := range r.standing() {
 		if n, err := b.Running(); err == nil {
-			_ = n.Directory(func(v directory.View) error { // it may be going down
+			_ = n.Directory(func(v circlestate.View) error { // it may be going down
 				r.judge(v)
 				return nil
 			})
@@ -251,7 +251,7 @@ func (r *refusals) look() {
 }
 
 // judge guards that a refused copy goes only when its notice is over, or two willing houses have the bytes of all.
-func (r *refusals) judge(v directory.View) {
+func (r *refusals) judge(v circlestate.View) {
 	r.guard.Lock()
 	defer r.guard.Unlock()
 	was := r.placed
@@ -284,7 +284,7 @@ func (r *refusals) over(n *refusal) bool {
 }
 
 // housesWithAll counts the houses of a placement on whose disks are the bytes of the first writes.
-func (r *refusals) housesWithAll(p directory.Placement, writes int) int {
+func (r *refusals) housesWithAll(p circlestate.Placement, writes int) int {
 	r.mu.Lock()
 	kept := slices.Clone(r.kept[:writes])
 	r.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -17,7 +17,7 @@ type deed struct {
 	kind  deedKind
 	album ident.ShardID
 	who   ident.AccountID
-	may   directory.Right
+	may   circlestate.Right
 	link  [32]byte
 
 	yes          bool
@@ -89,14 +89,14 @@ func (s *sharing) madeOnABranch() (shards []string) {
 
 // inherited reports whether an album may have gone to an heir, who then cares for it unasked.
 func (s *sharing) inherited(album ident.ShardID) bool {
-	return slices.ContainsFunc(s.albums, func(a directory.Space) bool {
+	return slices.ContainsFunc(s.albums, func(a circlestate.Space) bool {
 		tried, _ := s.left(a.Owner)
 		return a.ID == album && tried
 	})
 }
 
 // bounds returns the least and the most that a guest may do in an album when all houses are together.
-func (s *sharing) bounds(album ident.ShardID, who ident.AccountID) (least, most directory.Right) {
+func (s *sharing) bounds(album ident.ShardID, who ident.AccountID) (least, most circlestate.Right) {
 	deeds := s.rights(album, who)
 	for _, d := range deeds {
 		most = max(most, d.may)
@@ -115,28 +115,28 @@ func (s *sharing) bounds(album ident.ShardID, who ident.AccountID) (least, most 
 			least, most = max(least, low), min(most, high)
 		}
 	}
-	if most > directory.Nothing && s.inherited(album) {
-		most = directory.Care
+	if most > circlestate.Nothing && s.inherited(album) {
+		most = circlestate.Care
 	}
 	switch tried, yes := s.left(who); {
 	case yes:
-		return directory.Nothing, directory.Nothing
+		return circlestate.Nothing, circlestate.Nothing
 	case tried:
-		return directory.Nothing, most
+		return circlestate.Nothing, most
 	}
 	return least, most
 }
 
 // fate says whether a link must open, and whether it must not. It ends when its maker no longer cares for the album.
-func (s *sharing) fate(l directory.Link) (opens, ended bool) {
+func (s *sharing) fate(l circlestate.Link) (opens, ended bool) {
 	_, made := s.asked(func(d deed) bool { return d.kind == makesLink && d.link == l.Hash })
 	dropTried, dropped := s.asked(func(d deed) bool { return d.kind == dropsLink && d.link == l.Hash })
 	if gone, _ := s.left(l.By); gone || s.inherited(l.Space) {
 		return false, dropped
 	}
-	lowered := slices.ContainsFunc(s.rights(l.Space, l.By), func(d deed) bool { return d.may < directory.Care })
+	lowered := slices.ContainsFunc(s.rights(l.Space, l.By), func(d deed) bool { return d.may < circlestate.Care })
 	_, most := s.bounds(l.Space, l.By)
-	return made && !dropTried && !lowered, dropped || lowered && most < directory.Care
+	return made && !dropTried && !lowered, dropped || lowered && most < circlestate.Care
 }
 
 // rightsHold guards that nobody reads what was taken from them, that nobody lost what was given, and that
@@ -167,11 +167,11 @@ func (w *world) rightsHold() {
 	}
 }
 
-func (s *sharing) holdsIn(v directory.View) error {
+func (s *sharing) holdsIn(v circlestate.View) error {
 	albums := v.Spaces()
 	for _, made := range s.albums {
 		if _, ok := v.Space(made.ID); !ok { // then nobody may do anything there
-			albums = append(albums, directory.Space{ID: made.ID})
+			albums = append(albums, circlestate.Space{ID: made.ID})
 		}
 	}
 	for _, album := range albums {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -52,7 +52,7 @@ func (w *world) savesLarge(rng *rand.Rand) {
 }
 
 // decides has a keeper change the settings of a box, and reports whether the box knows of it.
-func (w *world) decides(b *raftnodetest.Box, change func(*directory.BoxSettings)) bool {
+func (w *world) decides(b *raftnodetest.Box, change func(*circlestate.BoxSettings)) bool {
 	defer w.ownSettings()()
 	ctx, end := context.WithTimeout(w.ctx, 15*time.Second)
 	defer end()
@@ -67,20 +67,20 @@ func (w *world) near(b *raftnodetest.Box) int64 {
 
 func (w *world) givesLess(b, _ *raftnodetest.Box) {
 	given := w.near(b)
-	if w.decides(b, func(s *directory.BoxSettings) { s.Given, s.GivenHolds = given, true }) && b != w.c.All()[0] {
+	if w.decides(b, func(s *circlestate.BoxSettings) { s.Given, s.GivenHolds = given, true }) && b != w.c.All()[0] {
 		w.staysWithin(b, given)
 	}
 }
 
 func (w *world) boundsPerson(b, _ *raftnodetest.Box) {
 	room := map[ident.AccountID]int64{w.c.All()[0].Account: w.near(b)}
-	w.decides(b, func(s *directory.BoxSettings) { s.Room = room })
+	w.decides(b, func(s *circlestate.BoxSettings) { s.Room = room })
 	time.Sleep(w.upTo(20 * time.Second))
 }
 
 func (w *world) givesAll(b, _ *raftnodetest.Box) {
 	b.SetRoom(1 << 30)
-	w.decides(b, func(s *directory.BoxSettings) { s.Given, s.GivenHolds, s.Room = 0, false, nil })
+	w.decides(b, func(s *circlestate.BoxSettings) { s.Given, s.GivenHolds, s.Room = 0, false, nil })
 }
 
 func (w *world) diskFills(b, _ *raftnodetest.Box) {
@@ -107,7 +107,7 @@ func (w *world) roomForAll() {
 	for _, b := range w.standing() {
 		b.SetRoom(1 << 30)
 		w.eventually("room at "+b.Name, func() (bool, error) {
-			return w.decides(b, func(s *directory.BoxSettings) { s.Given, s.GivenHolds, s.Room = 0, false, nil }), nil
+			return w.decides(b, func(s *circlestate.BoxSettings) { s.Given, s.GivenHolds, s.Room = 0, false, nil }), nil
 		})
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/status"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/manifest"
+	"redhen/appliance/health/status"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // statusLag is how old the truth may be that the status line tells.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // TestRandomCircles lets people write, move, remove and read at random boxes of a

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // TestRandomTwoHouses lets people write at both of two houses that lose each other,
@@ -118,8 +118,8 @@ func (w *world) loseTheOnlyVoter() {
 	standing := w.standing()
 	i := w.rng.IntN(2)
 	voter, left := standing[i], standing[1-i]
-	var space directory.Space
-	if err := left.Node.Directory(func(v directory.View) error {
+	var space circlestate.Space
+	if err := left.Node.Directory(func(v circlestate.View) error {
 		space, _ = v.Space(w.space)
 		return nil
 	}); err != nil {

@@ -6,29 +6,29 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/ration"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/storage/chunk"
 )
 
 // rations has the box obey its keeper, whatever the plan says. Every chunk comes in by its entrance.
 type rations struct {
 	*base
-	ledger *ration.Ledger
+	ledger *quota.Ledger
 }
 
 // guessFor is how long a chunk for which a guess has no room waits for the count.
 const guessFor = 10 * time.Second
 
 // terms returns what the keeper has decided, and who owns a space. Without the circle's records nobody is bound.
-func (rs *rations) terms(space ident.ShardID) (t ration.Terms, owner ident.AccountID) {
-	_ = rs.circle.Directory(func(v directory.View) error {
+func (rs *rations) terms(space ident.ShardID) (t quota.Terms, owner ident.AccountID) {
+	_ = rs.circle.Directory(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return nil
 		}
 		box, _ := v.Roster().Box(rs.cfg.Box)
 		set := v.BoxSettings(rs.cfg.Box)
-		t = ration.Terms{Keeper: box.Keeper, Given: set.Given, Confirmed: set.GivenHolds, Room: set.Room, Part: rs.cfg.KeepersPart}
+		t = quota.Terms{Keeper: box.Keeper, Given: set.Given, Confirmed: set.GivenHolds, Room: set.Room, Part: rs.cfg.KeepersPart}
 		s, _ := v.Space(space)
 		owner = s.Owner
 		return nil
@@ -37,7 +37,7 @@ func (rs *rations) terms(space ident.ShardID) (t ration.Terms, owner ident.Accou
 }
 
 // left returns the room here for a space; for zero, that of people without a bound of their own.
-func (rs *rations) left(space ident.ShardID) ration.Left { return rs.ledger.Left(rs.terms(space)) }
+func (rs *rations) left(space ident.ShardID) quota.Left { return rs.ledger.Left(rs.terms(space)) }
 
 // tight reports whether anybody lacks room here for n bytes.
 func (rs *rations) tight(n int64) bool {
@@ -52,7 +52,7 @@ func (rs *rations) entrance(space ident.ShardID) chunk.Entrance {
 			t, owner := rs.terms(space)
 			_, counted := rs.ledger.Use(t)
 			done, err := rs.ledger.Admit(context.WithoutCancel(rs.lifetime), t, owner, h, n)
-			if counted || !errors.Is(err, ration.ErrGiven) || time.Since(began) > guessFor || !pause(rs.lifetime, retryMin) {
+			if counted || !errors.Is(err, quota.ErrGiven) || time.Since(began) > guessFor || !pause(rs.lifetime, retryMin) {
 				return rs.stirring(done), err
 			}
 		}
@@ -82,7 +82,7 @@ func (rs *rations) addTo(st *Status) {
 	use, _ := rs.ledger.Use(t)
 	st.Room = RoomStatus{Others: use.Others, Unconfirmed: use.Unconfirmed}
 	owners := map[ident.ShardID]ident.AccountID{}
-	_ = rs.circle.Directory(func(v directory.View) error { // without a circle no space has one
+	_ = rs.circle.Directory(func(v circlestate.View) error { // without a circle no space has one
 		for _, s := range v.Spaces() {
 			owners[s.ID] = s.Owner
 		}

@@ -12,11 +12,11 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/quota"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/ration"
+	"redhen/raftnode/storage/chunk"
 )
 
 // inKept is a circle whose disks keep a tenth for their keepers, with a space of a's at its first three boxes.
@@ -36,7 +36,7 @@ func inKept(t *testing.T, boxes string, level uint64, fn func(w tight)) {
 	})
 }
 
-func (w tight) set(box string, change func(*directory.BoxSettings)) {
+func (w tight) set(box string, change func(*circlestate.BoxSettings)) {
 	w.Helper()
 	w.must(w.c.Box(box).Set(w.ctx, change))
 	time.Sleep(3 * time.Second)
@@ -44,7 +44,7 @@ func (w tight) set(box string, change func(*directory.BoxSettings)) {
 
 func (w tight) gives(box string, bytes int64, confirmed bool) {
 	w.Helper()
-	w.set(box, func(s *directory.BoxSettings) { s.Given, s.GivenHolds = bytes, confirmed })
+	w.set(box, func(s *circlestate.BoxSettings) { s.Given, s.GivenHolds = bytes, confirmed })
 }
 
 // adds has a's keeper save files of one unit at a box.
@@ -112,7 +112,7 @@ func TestTheKeeperEatsFirst(t *testing.T) {
 				w.Fatalf("file %d of a friend: kept in %d houses, %v", i, kept, err)
 			}
 		}
-		if _, err := b.PutOp(w.ctx, w.files, "more", noise(50, large)); !errors.Is(err, ration.ErrKeepersPart) {
+		if _, err := b.PutOp(w.ctx, w.files, "more", noise(50, large)); !errors.Is(err, quota.ErrKeepersPart) {
 			w.Errorf("the friend, at the full house: %v", err)
 		}
 		for i, at := range w.c.All() {
@@ -152,13 +152,13 @@ func TestWhatWasGivenUpGoesOnlyOnTheWordOfTwo(t *testing.T) {
 	inKept(t, "a b c", 2, func(w tight) {
 		w.adds("a", 0, 2)
 		copies := func(n int) {
-			var put directory.PutSpace
-			w.must(w.a.Node.Directory(func(v directory.View) error {
+			var put circlestate.PutSpace
+			w.must(w.a.Node.Directory(func(v circlestate.View) error {
 				put.Space, _ = v.Space(w.files)
 				return nil
 			}))
 			put.If, put.Space.Copies = put.Space.Version, n
-			_, err := w.a.Node.Command(w.ctx, directory.Command{PutSpace: &put})
+			_, err := w.a.Node.Command(w.ctx, circlestate.Command{PutSpace: &put})
 			w.must(err)
 		}
 		copies(1)
@@ -186,7 +186,7 @@ func TestAPersonPastTheirRoom(t *testing.T) {
 		w.must(err)
 		waitVoters(w.T, w.ctx, w.c, album, 3)
 		for box, units := range map[string]int64{"b": 3, "c": 1} {
-			w.set(box, func(s *directory.BoxSettings) { s.Room = map[ident.AccountID]int64{w.a.Account: units * unit} })
+			w.set(box, func(s *circlestate.BoxSettings) { s.Room = map[ident.AccountID]int64{w.a.Account: units * unit} })
 		}
 		w.adds("b", 0, 2)
 		mustPut(w.T, w.ctx, w.a, album, "again", noise(0, unit))
@@ -229,7 +229,7 @@ func TestNoRemovedFileGoesForAnotherPersonsRoom(t *testing.T) {
 		waitVoters(w.T, w.ctx, w.c, album, 2)
 		w.removes("old", noise(1, unit))
 		w.gives("a", 1, true)
-		if _, err := w.a.Node.Space(album).UploadFor(w.ctx, w.a.Account, bytes.NewReader(noise(2, unit)), unit); !errors.Is(err, ration.ErrGiven) {
+		if _, err := w.a.Node.Space(album).UploadFor(w.ctx, w.a.Account, bytes.NewReader(noise(2, unit)), unit); !errors.Is(err, quota.ErrGiven) {
 			w.Errorf("the keeper adds to a friend's album: %v", err)
 		}
 		w.left("old")

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
 // knowsKeeper looks for an account at a box.
 func knowsKeeper(t *testing.T, b *raftnodetest.Box, keeper string) (known bool) {
 	t.Helper()
-	err := b.Node.Directory(func(v directory.View) error {
+	err := b.Node.Directory(func(v circlestate.View) error {
 		_, known = v.AccountByName("keeper-" + keeper)
 		return v.Err()
 	})

@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -48,7 +48,7 @@ func inFirstMinutes(t *testing.T, test func(t *testing.T, ctx context.Context, c
 // knowsSpace reports whether a box's records of the circle are there, and have a space of that name, if one is given.
 func knowsSpace(t *testing.T, b *raftnodetest.Box, name string) (known bool) {
 	t.Helper()
-	err := b.Node.Directory(func(v directory.View) error {
+	err := b.Node.Directory(func(v circlestate.View) error {
 		_, known = v.SpaceByName(name)
 		known = known || name == ""
 		return v.Err()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
 )
 

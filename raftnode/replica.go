@@ -13,17 +13,17 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/kv"
 )
 
 // replica is one replica of this box as everybody but raft sees it: its state,
 // its membership, and one goroutine that applies what raft committed. All its
 // methods are safe for concurrent use.
 type replica struct {
-	*disk.Replica
+	*replicadir.Replica
 	*base
 	loop *loop
 

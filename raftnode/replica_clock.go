@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // reckoning is what a replica of a space knows of its catalog without reading it: its level,

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/storage/kv"
 )
 
 // Every state has a second copy beside it (kv.Store.KeepSecond), which with the log behind it is as good as the state.

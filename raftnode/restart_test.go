@@ -14,14 +14,14 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/member"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/raftlog"
 )
 
 func TestMembersChangedBeforeASnapshotAreNotAppliedAfterIt(t *testing.T) {
@@ -93,7 +93,7 @@ func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 					n.start()
 					n.do(func() { // what the placement asks for at every start
 						if n.replicas.get(7) == nil {
-							if err := n.lifecycle.create(7, 1, member.First(nil, 1)); err != nil {
+							if err := n.lifecycle.create(7, 1, confstate.First(nil, 1)); err != nil {
 								t.Error(err)
 							}
 						}
@@ -152,7 +152,7 @@ func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(onefile.Replace(rep.Path+statedir.DotReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
+		if err := errors.Join(atomicfile.Replace(rep.Path+statedir.DotReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
 			t.Fatal(err)
 		}
 		log, err := raftlog.Open(raftlog.Config{Dir: filepath.Join(n.dir, "raftlog"), SegmentBytes: 64 << 10})

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // spoilBoth changes so many bytes of a text in the space's state and in its second copy.
@@ -88,7 +88,7 @@ func TestOtherShardsGoOnWhileOneIsRestored(t *testing.T) {
 		time.Sleep(time.Second)
 		soon, end := context.WithTimeout(r.ctx, 5*time.Second)
 		defer end()
-		_, err := r.a.Node.Command(soon, directory.Command{Diary: &directory.Entry{What: "worked"}})
+		_, err := r.a.Node.Command(soon, circlestate.Command{Diary: &circlestate.Entry{What: "worked"}})
 		time.Sleep(time.Minute)
 		r.must(err)
 		r.wantWhole(r.hashes())

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 // A journal forgets lazily: after a power cut a write may stand in it that was settled

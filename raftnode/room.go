@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // room makes room on full disks: garbage goes at once, and then what people have removed.
@@ -140,7 +140,7 @@ func (rm *room) letGo(ctx context.Context, author ident.AccountID, rows []leavin
 		if err != nil || out.Status != catalog.Done {
 			return cmp.Or(err, errNoRoom)
 		}
-		rm.diary.untold.add(tiding{directory.RoomMade, author}, names...)
+		rm.diary.untold.add(tiding{circlestate.RoomMade, author}, names...)
 	}
 	return ctx.Err()
 }

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/garbage"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 // leaving is a removed file, or one in a removed folder, that may go for good to make room.
@@ -51,7 +51,7 @@ func (rm *room) choose(ctx context.Context, author ident.AccountID, want need) (
 
 // chooseAmong returns the first rows that make room.
 func (rm *room) chooseAmong(ctx context.Context, rows []leaving, want need) (chosen []leaving, err error) {
-	var scale garbage.Scale
+	var scale gc.Scale
 	reps := rm.replicas.all()
 	for _, row := range rows {
 		rep := reps[row.Space]
@@ -90,8 +90,8 @@ func (rm *room) chooseAmong(ctx context.Context, rows []leaving, want need) (cho
 
 // removedBy returns the oldest of what was removed in the spaces here that a person has alone.
 func (rm *room) removedBy(author ident.AccountID, limit int) (rows []leaving, err error) {
-	var spaces []directory.Space
-	err = rm.circle.Directory(func(v directory.View) error {
+	var spaces []circlestate.Space
+	err = rm.circle.Directory(func(v circlestate.View) error {
 		spaces = v.Spaces()
 		return nil
 	})
@@ -112,7 +112,7 @@ func (rm *room) removedBy(author ident.AccountID, limit int) (rows []leaving, er
 }
 
 // thing returns what ends with a node, and shows each of its contents.
-func (r *replica) thing(ctx context.Context, node catalog.NodeID, see func(manifest.Content)) (t garbage.Thing, err error) {
+func (r *replica) thing(ctx context.Context, node catalog.NodeID, see func(manifest.Content)) (t gc.Thing, err error) {
 	var chunked []manifest.Content // walked later: a look at the state should be short
 	err = r.State.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Under(node) {

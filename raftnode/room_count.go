@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/ration"
-	"redhen/raftnode/tally"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 // countRest: counting rests so many times as long as it took.
@@ -42,7 +42,7 @@ type census struct {
 // holdings returns what each person has here.
 func (rs *rations) holdings() map[ident.AccountID]holding {
 	all, reps := map[ident.AccountID]holding{}, rs.replicas.all()
-	_ = rs.circle.Directory(func(v directory.View) error { // without a circle nobody has anything
+	_ = rs.circle.Directory(func(v circlestate.View) error { // without a circle nobody has anything
 		for _, shard := range slices.Sorted(maps.Keys(reps)) {
 			s, ok := v.Space(shard)
 			if !ok {
@@ -97,7 +97,7 @@ func (rm *room) keepCounting(ctx context.Context) {
 }
 
 // count brings the ledger up to date, if the keeper's word needs one.
-func (rm *room) count(ctx context.Context, t ration.Terms) {
+func (rm *room) count(ctx context.Context, t quota.Terms) {
 	if rm.counting.Acquire(ctx, 1) != nil {
 		return
 	}
@@ -216,7 +216,7 @@ func (rm *room) noteShared(ctx context.Context, h holding) error {
 	return nil
 }
 
-func (rm *room) roomToTell(t ration.Terms) (r tally.Room) {
+func (rm *room) roomToTell(t quota.Terms) (r watermark.Room) {
 	ledger := rm.rations.ledger
 	r.Disk, r.Reserved = ledger.Disk(t)
 	use, counted := ledger.Use(t)
@@ -230,7 +230,7 @@ func (rm *room) roomToTell(t ration.Terms) (r tally.Room) {
 		r.Loose = use.Loose
 	}
 	for _, who := range slices.Sorted(maps.Keys(t.Room)) {
-		if left := ledger.Left(t, who); left.By == ration.Personal && left.Lacks(min(chunk.Size, t.Room[who]/16)) > 0 {
+		if left := ledger.Left(t, who); left.By == quota.Personal && left.Lacks(min(chunk.Size, t.Room[who]/16)) > 0 {
 			r.Full = append(r.Full, who)
 		}
 	}

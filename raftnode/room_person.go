@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // Allowance is the room of a person in the circle, in bytes, for all spaces that they own.
@@ -26,7 +26,7 @@ type Allowance struct {
 }
 
 // allowed returns an Allowance without what is taken.
-func allowed(v directory.View, who ident.AccountID) (a Allowance) {
+func allowed(v circlestate.View, who ident.AccountID) (a Allowance) {
 	most := map[ident.HouseID]int64{}
 	for _, b := range v.Roster().Members() {
 		set := v.BoxSettings(b.ID)
@@ -55,7 +55,7 @@ func allowed(v directory.View, who ident.AccountID) (a Allowance) {
 }
 
 // takes returns what each of some spaces' owners takes. A replica here knows sooner than its row.
-func (rs *rations) takes(spaces []directory.Space) map[ident.AccountID]int64 {
+func (rs *rations) takes(spaces []circlestate.Space) map[ident.AccountID]int64 {
 	takes, sizes := map[ident.AccountID]int64{}, rs.tallies.Sizes(rs.peers.Others())
 	for _, s := range spaces {
 		size := sizes[s.ID]
@@ -72,8 +72,8 @@ func (rs *rations) takes(spaces []directory.Space) map[ident.AccountID]int64 {
 // Allowances is Node.Allowances.
 func (rs *rations) Allowances() map[ident.AccountID]Allowance {
 	all := map[ident.AccountID]Allowance{}
-	var spaces []directory.Space
-	_ = rs.circle.Directory(func(v directory.View) error { // without a circle there is nobody
+	var spaces []circlestate.Space
+	_ = rs.circle.Directory(func(v circlestate.View) error { // without a circle there is nobody
 		if v.Roster() != nil && v.Formats() >= 2 {
 			spaces = v.Spaces()
 			named := boundAnywhere(v)
@@ -94,7 +94,7 @@ func (rs *rations) Allowances() map[ident.AccountID]Allowance {
 }
 
 // boundAnywhere returns those to whom any box gives a room of their own: nobody else has a bound.
-func boundAnywhere(v directory.View) map[ident.AccountID]bool {
+func boundAnywhere(v circlestate.View) map[ident.AccountID]bool {
 	named := map[ident.AccountID]bool{}
 	for _, b := range v.Roster().Members() {
 		for who := range v.BoxSettings(b.ID).Room {
@@ -121,8 +121,8 @@ func (e *PastRoomError) Unwrap() error { return chunk.ErrFull }
 
 // allowance returns that of the space's owner. Nobody's word bounds a keeper at their own box.
 func (s *Space) allowance() (owner ident.AccountID, a Allowance) {
-	var spaces []directory.Space
-	_ = s.circle.Directory(func(v directory.View) error { // without a circle there is no bound
+	var spaces []circlestate.Space
+	_ = s.circle.Directory(func(v circlestate.View) error { // without a circle there is no bound
 		space, ok := v.Space(s.id)
 		if !ok || v.Formats() < 2 {
 			return nil
@@ -131,7 +131,7 @@ func (s *Space) allowance() (owner ident.AccountID, a Allowance) {
 			owner, a = space.Owner, allowed(v, space.Owner)
 		}
 		if a.Bounded {
-			spaces = slices.DeleteFunc(v.Spaces(), func(o directory.Space) bool { return o.Owner != owner })
+			spaces = slices.DeleteFunc(v.Spaces(), func(o circlestate.Space) bool { return o.Owner != owner })
 		}
 		return nil
 	})
@@ -144,7 +144,7 @@ func (s *Space) allowance() (owner ident.AccountID, a Allowance) {
 
 func (s *Space) pastRoom(a Allowance, own bool) error {
 	e := &PastRoomError{Takes: a.Takes, May: a.May, Own: own}
-	_ = s.circle.Directory(func(v directory.View) error { // the figures are enough
+	_ = s.circle.Directory(func(v circlestate.View) error { // the figures are enough
 		for _, id := range a.Keepers {
 			if keeper, ok := v.Account(id); ok {
 				e.Keepers = append(e.Keepers, cmp.Or(keeper.FullName, keeper.Name))

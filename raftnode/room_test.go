@@ -15,11 +15,11 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // unit is the size of a file of one chunk in these tests.
@@ -170,7 +170,7 @@ func TestRoomIsMadeOfTheOldestThatHelps(t *testing.T) {
 			w.whole()
 			w.at(noise(3, unit), "")
 			w.at(noise(1, unit), boxes)
-			w.must(w.a.Node.Directory(func(v directory.View) error {
+			w.must(w.a.Node.Directory(func(v circlestate.View) error {
 				if r, _ := v.Diary(1)[0].Named(); r.Whose != w.a.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
 					w.Errorf("the diary: %+v", r)
 				}
@@ -196,7 +196,7 @@ func TestRoomTakesAFolderFileByFile(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			w.whole()
 			w.at(noise(2, unit), boxes)
-			w.must(w.a.Node.Directory(func(v directory.View) error {
+			w.must(w.a.Node.Directory(func(v circlestate.View) error {
 				if r, _ := v.Diary(1)[0].Named(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
 					w.Errorf("the diary: %+v", r)
 				}

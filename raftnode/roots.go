@@ -8,10 +8,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/chunk"
 )
 
 // roots knows which chunks something at this box needs, and when that cannot be known. All others are garbage.
@@ -31,7 +31,7 @@ type roots struct {
 // into journals, so who reads in this order misses none that moves on. (A lease is looked at by package garbage itself; what
 // comes to be needed later is rescued by whoever finds the chunk here.) Whatever else is to keep chunks belongs here.
 func (rs *roots) needed(ctx context.Context, tell func(chunk.Hash)) error {
-	if disk.Exists(rs.folder.Path(statedir.Numberless)) || rs.cfg.Remains == recovery.OfCircle && rs.replicas.get(ident.CircleShard) == nil {
+	if replicadir.Exists(rs.folder.Path(statedir.Numberless)) || rs.cfg.Remains == recovery.OfCircle && rs.replicas.get(ident.CircleShard) == nil {
 		return ErrNoCircle // nor is it known which spaces the box should have
 	}
 	// mutant: garbage collection ignores uploads

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
 )
 
 // serviceKeeps is the service, of level 2, by which a holder lists the chunks of a space, and says which of them it keeps.
@@ -51,8 +51,8 @@ func (rs *roots) unconfirmed(ctx context.Context, unneeded []chunk.Hash) (map[ch
 
 // former returns the spaces of which chunks may be left here, each with the last number that it had here.
 func (rs *roots) former() map[ident.ShardID]ident.ReplicaID {
-	var spaces []directory.Space
-	_ = rs.circle.Directory(func(v directory.View) error { // the survey has read it a moment ago
+	var spaces []circlestate.Space
+	_ = rs.circle.Directory(func(v circlestate.View) error { // the survey has read it a moment ago
 		spaces = v.Spaces()
 		return nil
 	})
@@ -137,7 +137,7 @@ func (rs *roots) serveKeeps(ctx context.Context, _ ident.BoxID, shard ident.Shar
 
 // keepsWillingly reports whether the plan counts a copy here, and the keeper has nothing against it.
 func (rs *roots) keepsWillingly(shard ident.ShardID) (keeps bool) {
-	_ = rs.circle.Directory(func(v directory.View) error { // without a circle it keeps nothing
+	_ = rs.circle.Directory(func(v circlestate.View) error { // without a circle it keeps nothing
 		s, _ := v.Space(shard)
 		p, _ := v.Placement(shard)
 		set := v.BoxSettings(rs.cfg.Box)

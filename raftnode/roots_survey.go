@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
 )
 
 // serviceRelied is the service, of level 2, by which a box says which chunks are on their way
@@ -127,7 +127,7 @@ func (rs *roots) holdsJust(ctx context.Context, reps map[ident.ShardID]*replica)
 	if err := rs.loop.nothingMoves(ctx); err != nil {
 		return err
 	}
-	return rs.circle.Directory(func(v directory.View) error {
+	return rs.circle.Directory(func(v circlestate.View) error {
 		for _, space := range v.Spaces() {
 			p, _ := v.Placement(space.ID)
 			for _, r := range p.Replicas {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/kv"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/kv"
 )
 
 // Rule: a start does not read a large state, and what has rotted in it heals all the same: when the start comes upon it,

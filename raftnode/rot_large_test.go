@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/raftnode/kv"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/kv"
 )
 
 // Rule: the card is spared the flushes of a state as long as other houses have its entries, and no longer.

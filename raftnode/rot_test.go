@@ -15,8 +15,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -68,7 +68,7 @@ func (r *rotting) work(n int) {
 	r.Helper()
 	for range n {
 		r.putNote()
-		_, err := r.a.Node.Command(r.ctx, directory.Command{Diary: &directory.Entry{What: "worked"}})
+		_, err := r.a.Node.Command(r.ctx, circlestate.Command{Diary: &circlestate.Entry{What: "worked"}})
 		r.must(err)
 	}
 	time.Sleep(5 * time.Second)
@@ -148,7 +148,7 @@ func (r *rotting) hashes() (both [2][32]byte) {
 // wantServed wants the keeper known and every file read at the first try, and no other.
 func (r *rotting) wantServed() {
 	r.Helper()
-	r.must(r.a.Node.Directory(func(v directory.View) error {
+	r.must(r.a.Node.Directory(func(v circlestate.View) error {
 		if _, ok := v.Account(r.a.Account); !ok {
 			return errors.New("the keeper is locked out")
 		}
@@ -311,7 +311,7 @@ func TestWhatIsLostIsNamedAndTheRestWorks(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		var told []string
-		r.must(r.a.Node.Directory(func(v directory.View) error {
+		r.must(r.a.Node.Directory(func(v circlestate.View) error {
 			for _, e := range v.Diary(100) {
 				if l, ok := e.Loss(); ok && l.Whose == r.a.Account {
 					told = append(told, l.Paths...)

@@ -15,10 +15,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/storage/chunk"
 )
 
 // inThree runs a test in a circle of three houses with one space.

@@ -11,10 +11,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/member"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/entry"
 )
 
 // settler has an entry committed, wherever the leader of its shard is, and tells what became of it.
@@ -179,11 +179,11 @@ type settleCall struct {
 
 // settleReply says what became of it, or who leads.
 type settleReply struct {
-	Done    bool              `cbor:"1,keyasint,omitempty"`
-	Write   catalog.Outcome   `cbor:"2,keyasint,omitempty"`
-	Command directory.Outcome `cbor:"3,keyasint,omitempty"`
-	Kept    int               `cbor:"4,keyasint,omitempty"`
-	Leader  ident.BoxID       `cbor:"5,keyasint,omitempty"`
+	Done    bool                `cbor:"1,keyasint,omitempty"`
+	Write   catalog.Outcome     `cbor:"2,keyasint,omitempty"`
+	Command circlestate.Outcome `cbor:"3,keyasint,omitempty"`
+	Kept    int                 `cbor:"4,keyasint,omitempty"`
+	Leader  ident.BoxID         `cbor:"5,keyasint,omitempty"`
 }
 
 func (r settleReply) result(key string) entry.Result {
@@ -248,7 +248,7 @@ func mayBring(from ident.BoxID, call settleCall) error {
 			return errors.New("a write under another name")
 		}
 	case call.Entry.Kind == entry.Command && circle:
-		c, err := directory.DecodeCommand(call.Entry.Body)
+		c, err := circlestate.DecodeCommand(call.Entry.Body)
 		if err != nil {
 			return err
 		}
@@ -258,7 +258,7 @@ func mayBring(from ident.BoxID, call settleCall) error {
 	default:
 		return fmt.Errorf("entry of kind %d for shard %s", call.Entry.Kind, call.Shard)
 	}
-	if len(call.Entry.Holders) > member.Max || len(call.Entry.Encode()) > entry.Max {
+	if len(call.Entry.Holders) > confstate.Max || len(call.Entry.Encode()) > entry.Max {
 		return fmt.Errorf("entry: %w", wire.ErrTooLarge)
 	}
 	return nil

@@ -6,12 +6,12 @@ import (
 	"crypto/sha256"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
 )
 
 // Command is Node.Command.
-func (s *settler) Command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
+func (s *settler) Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	if _, limited := ctx.Deadline(); !limited {
 		var end context.CancelFunc
 		ctx, end = context.WithTimeout(ctx, offerFor)
@@ -32,30 +32,30 @@ func (s *settler) Command(ctx context.Context, c directory.Command) (directory.O
 	return s.command(ctx, c)
 }
 
-func (s *settler) command(ctx context.Context, c directory.Command) (directory.Outcome, error) {
-	b, err := directory.EncodeCommand(c)
+func (s *settler) command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	b, err := circlestate.EncodeCommand(c)
 	if err != nil {
-		return directory.Outcome{}, err
+		return circlestate.Outcome{}, err
 	}
 	if c.Level() > s.circle.Level() {
-		return directory.Outcome{}, ErrOldBox
+		return circlestate.Outcome{}, ErrOldBox
 	}
 	res, err := s.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: b})
 	if err != nil {
-		return directory.Outcome{}, err
+		return circlestate.Outcome{}, err
 	}
 	return res.Command, nil
 }
 
 // admitBox leaves out what the joiner reads while the circle cannot read that, and asks
 // once more where the level rose in between.
-func (s *settler) admitBox(ctx context.Context, c directory.Command) (directory.Outcome, error) {
+func (s *settler) admitBox(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	first, admit := c, *c.Admit
 	if s.circle.Level() < 2 {
 		admit.Reads, first.Admit = 0, &admit
 	}
 	out, err := s.command(ctx, first)
-	if err != nil || out.Code != directory.TooOld || c.Admit.Reads < s.circle.Level() {
+	if err != nil || out.Code != circlestate.TooOld || c.Admit.Reads < s.circle.Level() {
 		return out, err
 	}
 	next := sha256.Sum256(c.ID[:]) // the refusal used the ID up; who asks again comes to the same next one

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/replica/recovery"
 )
 
 // leaderOf returns the box that leads a shard as far as this box knows: from its

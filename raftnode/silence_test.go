@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // farApart is houses at a round trip of 100 ms, on lines whose streams notice as late as real ones that the other end is gone.

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/outbox"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // ErrNoSpace says that the circle has no such space.
@@ -31,7 +31,7 @@ type Space struct {
 	id      ident.ShardID
 	out     *outbox.Outbox
 	window  window
-	courier *exchange.Courier
+	courier *chunksync.Courier
 	overlay overlay
 	sums    sums
 	marks   marks

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 type hasteKey struct{}

@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
 )
 
 // answerHere answers from a replica of this box. While that is of level 1, the digests of directories

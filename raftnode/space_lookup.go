@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // Questions that level 2 brought. A replica here answers them at every level. Without one they

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/outbox"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/outbox"
 )
 
 // What Has says of a mark.

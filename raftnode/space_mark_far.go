@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/placement"
 )
 
 // Marks and barriers at a box without a replica: it asks the holders. Those of level 2 tell with each answer what it

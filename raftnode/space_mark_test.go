@@ -10,9 +10,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // shown lists the top folder at a box, and returns the mark of that answer.

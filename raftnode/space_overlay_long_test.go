@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 // names lists the root as readers here see it.

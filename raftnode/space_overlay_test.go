@@ -11,9 +11,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/kv"
 )
 
 func applyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {

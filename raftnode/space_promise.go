@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/outbox"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/storage/kv"
 )
 
 // A write that was answered before it was decided is promised (package outbox). Here the promise is kept, and its author
@@ -51,9 +51,9 @@ func (s *Space) tellFate(p *outbox.Write, out catalog.Outcome) {
 	switch op := w.Op; {
 	case !w.Promised || w.Author == "" || s.circle.removed(s.id):
 	case out.Status == catalog.Beside:
-		s.diary.untold.add(tiding{directory.KeptBeside, w.Author}, s.pathOf(out.Dir, out.Name))
+		s.diary.untold.add(tiding{circlestate.KeptBeside, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.Refused() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.Binding()):
-		s.diary.untold.add(tiding{directory.NotDone, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
+		s.diary.untold.add(tiding{circlestate.NotDone, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
 	}
 }
 

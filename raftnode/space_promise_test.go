@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // So it is beside an old box, and at one that cannot learn of the switch.

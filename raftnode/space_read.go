@@ -10,8 +10,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
 )
 
 // serviceRead is the service by which a box without a replica asks one that has it.

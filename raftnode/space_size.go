@@ -5,7 +5,7 @@ import (
 	"path"
 	"sync"
 
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // maxSums is of how many directories of a space the bytes are remembered.

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/manifest"
-	"redhen/raftnode/member"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 // spread makes a majority of the voters hold all chunks of a content, and returns
@@ -37,7 +37,7 @@ func (s *Space) spread(ctx context.Context, c *manifest.Content) ([]ident.Replic
 	if here {
 		holders = m.ReplicasOf(s.cfg.Box)
 	}
-	push, small := s.carrying(m, hs, s.get), c.Size <= exchange.Small
+	push, small := s.carrying(m, hs, s.get), c.Size <= chunksync.Small
 	if small {
 		push = s.posting(*c)
 	}
@@ -59,12 +59,12 @@ type pushing func(ctx context.Context, to ident.BoxID, spare []ident.BoxID) erro
 
 // posting is the pushing of a small content, which shares its round trips with others.
 func (s *Space) posting(c manifest.Content) pushing {
-	p := exchange.Parcel{Hash: c.Chunks[0], Size: c.Size, New: s.cfg.Chunks.TakeNews(c.Chunks[0])}
+	p := chunksync.Parcel{Hash: c.Chunks[0], Size: c.Size, New: s.cfg.Chunks.TakeNews(c.Chunks[0])}
 	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error { return s.courier.Bring(ctx, to, p) }
 }
 
 // carrying is the pushing of a large content: the replicas that are not sent it fetch it from one that is.
-func (s *Space) carrying(m member.Set, hs []chunk.Hash, get exchange.Source) pushing {
+func (s *Space) carrying(m confstate.Set, hs []chunk.Hash, get chunksync.Source) pushing {
 	var learners []ident.BoxID
 	for id, box := range m.Boxes {
 		if box != s.cfg.Box && !m.Votes(id) {
@@ -78,8 +78,8 @@ func (s *Space) carrying(m member.Set, hs []chunk.Hash, get exchange.Source) pus
 
 // reach pushes to voters until they are a majority with the holders: to all at once, or to as few as can be. It
 // returns who holds the chunks then, also after an error.
-func (s *Space) reach(ctx context.Context, m member.Set, holders []ident.ReplicaID, all bool, push pushing) ([]ident.ReplicaID, error) {
-	ctx, end := context.WithCancel(exchange.For(ctx, s.id))
+func (s *Space) reach(ctx context.Context, m confstate.Set, holders []ident.ReplicaID, all bool, push pushing) ([]ident.ReplicaID, error) {
+	ctx, end := context.WithCancel(chunksync.For(ctx, s.id))
 	defer end()
 	if s.circle.ownSpace(s.id) {
 		ctx = transport.Own(ctx)
@@ -110,7 +110,7 @@ func (s *Space) reach(ctx context.Context, m member.Set, holders []ident.Replica
 			holders = append(holders, m.ReplicasOf(p.box)...)
 		case errors.Is(p.err, errSlow): // it may be the only one after all
 			to = s.carrier.order(slices.Concat(to, []ident.BoxID{p.box}))
-		case !errors.Is(last, exchange.ErrFull): // that can be helped
+		case !errors.Is(last, chunksync.ErrFull): // that can be helped
 			last = fmt.Errorf("%w: %w", ErrApart, p.err)
 		}
 	}
@@ -119,7 +119,7 @@ func (s *Space) reach(ctx context.Context, m member.Set, holders []ident.Replica
 }
 
 // pushOrder returns the other boxes with a vote, the nearest first.
-func (s *Space) pushOrder(m member.Set) []ident.BoxID {
+func (s *Space) pushOrder(m confstate.Set) []ident.BoxID {
 	var boxes []ident.BoxID
 	for id, box := range m.Boxes {
 		if box != s.cfg.Box && m.Votes(id) {
@@ -132,11 +132,11 @@ func (s *Space) pushOrder(m member.Set) []ident.BoxID {
 
 // membership is what this box knows of the space's replicas: from its own
 // replica, else from the placement.
-func (s *Space) membership() member.Set {
+func (s *Space) membership() confstate.Set {
 	if rep := s.here(); rep != nil {
 		return *rep.Members()
 	}
-	m := member.None()
+	m := confstate.None()
 	p, _ := s.circle.placement(s.id)
 	for _, r := range p.Replicas {
 		m.Boxes[r.ID] = r.Box

@@ -3,9 +3,9 @@ package raftnode
 import (
 	"slices"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/storage/kv"
 )
 
 // A replica that waits for other houses still serves the people here while those are away: with its state where the

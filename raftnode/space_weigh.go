@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/garbage"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/storage/manifest"
 )
 
 // serviceWeigh is the service, of level 2, by which a box without a replica has another Weigh.
@@ -46,7 +46,7 @@ func (s *Space) Weigh(ctx context.Context, nodes []catalog.NodeID) (contents []m
 }
 
 func (r *replica) weigh(ctx context.Context, nodes []catalog.NodeID) (list []weight, err error) {
-	var scale garbage.Scale
+	var scale gc.Scale
 	for _, node := range nodes {
 		thing, err := r.thing(ctx, node, func(c manifest.Content) { list = append(list, weight{Content: new(c.Print())}) })
 		if err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // putMany writes n files of a size, so many at once, and returns how long that took, and how many are kept in one house alone.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/entry"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/outbox"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/replica/outbox"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
 )
 
 // ErrNeedsHouse says that a write insisted on more houses than could be reached.
@@ -162,7 +162,7 @@ func (s *Space) send(life context.Context, p *outbox.Write) {
 			return
 		}
 		switch {
-		case errors.Is(err, exchange.ErrFull):
+		case errors.Is(err, chunksync.ErrFull):
 			s.roomElsewhere(life, w)
 		case err != nil && life.Err() == nil:
 			s.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"sync"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
-	"redhen/raftnode/outbox"
+	"redhen/raftnode/replica/outbox"
 )
 
 // spaces is every Space that anybody has asked this box for. It alone needs a part above it: an upload may
@@ -108,7 +108,7 @@ func (ss *spaces) resume() {
 // removeDamaged removes a file that was kept aside.
 func (ss *spaces) removeDamaged(d DamagedJournal) (err error) {
 	if d.branch {
-		err = onefile.Remove(ss.folder.Path(d.File))
+		err = atomicfile.Remove(ss.folder.Path(d.File))
 	} else {
 		err = ss.journals.GiveUp(d.File)
 	}

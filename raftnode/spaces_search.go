@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/sieve"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/nameindex"
+	"redhen/raftnode/storage/kv"
 )
 
 const (
@@ -22,7 +22,7 @@ func (s *Space) read(v catalog.View, q readCall, now catalog.Clock) (readReply, 
 	if q.Kind != readSearch {
 		return look(v, q, now)
 	}
-	found, read := sieve.Search(s.folder.ShardPath(s.id, statedir.DotNames), v, q.Path, q.Limit)
+	found, read := nameindex.Search(s.folder.ShardPath(s.id, statedir.DotNames), v, q.Path, q.Limit)
 	if read >= s.cfg.SieveFrom {
 		s.on.slowSearch(s.id)
 	}
@@ -59,7 +59,7 @@ func (ss *spaces) writeSieve(shard ident.ShardID) (written int64) {
 		return 0
 	}
 	err := rep.State.View(func(r kv.Reader) (err error) {
-		written, err = sieve.Write(rep.life, path, catalog.View{Reader: r})
+		written, err = nameindex.Write(rep.life, path, catalog.View{Reader: r})
 		return err
 	})
 	if err != nil && rep.life.Err() == nil {
@@ -70,5 +70,5 @@ func (ss *spaces) writeSieve(shard ident.ShardID) (written int64) {
 
 // dropSieve is for a replica that ends and has no successor, once its state is closed: then no file is being written.
 func (r *replica) dropSieve() error {
-	return onefile.Remove(r.folder.ShardPath(r.Shard, statedir.DotNames))
+	return atomicfile.Remove(r.folder.ShardPath(r.Shard, statedir.DotNames))
 }

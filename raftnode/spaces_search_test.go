@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // Rule: a small space has no file of names; one that has shows what waits and what came since, and spares the card.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 // keepTidy has the spaces that this box leads do what nobody's write asks for: switch to the

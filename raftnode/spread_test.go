@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest"
-	"redhen/raftnode/transport"
 )
 
 // A large file leaves the writer's house once: the nearest voter gets it, and the

@@ -2,8 +2,8 @@ package raftnode
 
 import (
 	"redhen/provision/ident"
-	"redhen/raftnode/ration"
-	"redhen/raftnode/scrub"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/maintenance/scrub"
 )
 
 // Status is what one box knows of itself at one moment.
@@ -56,8 +56,8 @@ type ShardStatus struct {
 	Recopied bool     `cbor:"-"` // a copy of the journal was damaged, and the other one had everything
 	Unsent   []string `cbor:"-"` // see outbox.Status.Names
 
-	Card  CardStatus   `cbor:"30,keyasint,omitzero"`  // sent from level 2 on
-	Bound ration.Bound `cbor:"31,keyasint,omitempty"` // what leaves no room here for one more chunk of it; from level 2 on
+	Card  CardStatus  `cbor:"30,keyasint,omitzero"`  // sent from level 2 on
+	Bound quota.Bound `cbor:"31,keyasint,omitempty"` // what leaves no room here for one more chunk of it; from level 2 on
 }
 
 // MemberStatus is one replica of a shard. What it has is known at the leader only.

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/disk"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
 )
 
 // steward has this box hold the replicas that the circle wants it to hold, and no others.
@@ -41,9 +41,9 @@ func (sw *steward) circleNews() {
 // followCircle does what the circle shard says: who is there, and which replicas
 // this box holds. On the loop.
 func (sw *steward) followCircle() {
-	placements := map[ident.ShardID]directory.Placement{}
+	placements := map[ident.ShardID]circlestate.Placement{}
 	first := map[ident.ShardID][]placement.Replica{}
-	err := sw.circle.Directory(func(v directory.View) error {
+	err := sw.circle.Directory(func(v circlestate.View) error {
 		sw.peers.Follow(v.Roster())
 		sw.loop.setOutside(outsideOf(v))
 		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.ShutOut() {
@@ -77,7 +77,7 @@ func (sw *steward) followCircle() {
 
 // followPlacement begins the replica that this box should hold, and ends one
 // that neither the placement nor the shard itself counts any more.
-func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, first []placement.Replica) {
+func (sw *steward) followPlacement(shard ident.ShardID, p circlestate.Placement, first []placement.Replica) {
 	if p.Loss != nil {
 		sw.followLoss(shard, p.Loss)
 		return
@@ -116,7 +116,7 @@ func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, f
 			g = nil
 		}
 	}
-	if mine != nil && mine.ID == p.Begins && mine.ID > sw.folder.Used(shard) && disk.Exists(sw.folder.Replica(shard, mine.ID).BranchPath()) {
+	if mine != nil && mine.ID == p.Begins && mine.ID > sw.folder.Used(shard) && replicadir.Exists(sw.folder.Replica(shard, mine.ID).BranchPath()) {
 		return // a merge broke off, and these are the records of the side that goes: an empty replica would outlive them
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
@@ -131,8 +131,8 @@ func (sw *steward) followPlacement(shard ident.ShardID, p directory.Placement, f
 }
 
 // useCounted takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
-func (sw *steward) useCounted(placements map[ident.ShardID]directory.Placement) error {
-	if !disk.Exists(sw.folder.Path(statedir.Numberless)) || len(placements) == 0 {
+func (sw *steward) useCounted(placements map[ident.ShardID]circlestate.Placement) error {
+	if !replicadir.Exists(sw.folder.Path(statedir.Numberless)) || len(placements) == 0 {
 		return nil
 	}
 	for shard, p := range placements {
@@ -148,5 +148,5 @@ func (sw *steward) useCounted(placements map[ident.ShardID]directory.Placement) 
 	if last, err := rep.Log.LastIndex(); err != nil || rep.Applied() < last || rep.standIn != nil || rep.in() == ending {
 		return err // its log, or the state that follows, may tell of more
 	}
-	return onefile.Remove(sw.folder.Path(statedir.Numberless))
+	return atomicfile.Remove(sw.folder.Path(statedir.Numberless))
 }

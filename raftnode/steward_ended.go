@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // A space that was ended is removed for good after Config.EndedFor, and then every box gives up what it has of it.
@@ -37,9 +37,9 @@ func (sw *steward) watchEnded(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		var ended []directory.Space
-		_ = sw.circle.Directory(func(v directory.View) error { // without a circle there are none
-			ended = slices.DeleteFunc(v.Spaces(), func(s directory.Space) bool { return s.Ended == 0 })
+		var ended []circlestate.Space
+		_ = sw.circle.Directory(func(v circlestate.View) error { // without a circle there are none
+			ended = slices.DeleteFunc(v.Spaces(), func(s circlestate.Space) bool { return s.Ended == 0 })
 			return nil
 		})
 		for _, s := range ended {
@@ -50,25 +50,25 @@ func (sw *steward) watchEnded(ctx context.Context) {
 	}
 }
 
-func (sw *steward) removeIfDue(ctx context.Context, s directory.Space) error {
+func (sw *steward) removeIfDue(ctx context.Context, s circlestate.Space) error {
 	path, now := sw.folder.ShardPath(s.ID, statedir.DotEnded), sw.upkeep.clock.Now()
 	var note endedNote
-	if b, ok := onefile.Checked(path, maxEndedNote); !ok || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
-		return onefile.Keep(path, wire.MustMarshal(endedNote{s.Version, now}))
+	if b, ok := atomicfile.Checked(path, maxEndedNote); !ok || wire.Unmarshal(b, &note) != nil || note.Version != s.Version || note.Running > now {
+		return atomicfile.Keep(path, wire.MustMarshal(endedNote{s.Version, now}))
 	}
 	if rep := sw.replicas.get(ident.CircleShard); rep == nil || !rep.leads() || now-note.Running < sw.cfg.EndedFor.Milliseconds() {
 		return nil
 	}
 	ctx, end := context.WithTimeout(ctx, offerFor)
 	defer end()
-	_, err := sw.settler.Command(ctx, directory.Command{RemoveSpace: &directory.RemoveSpace{Space: s.ID, If: s.Version}})
+	_, err := sw.settler.Command(ctx, circlestate.Command{RemoveSpace: &circlestate.RemoveSpace{Space: s.ID, If: s.Version}})
 	return err // it is refused where somebody undid the end just now
 }
 
 // dropRemoved takes a step for each space that was removed for good. No branch may fill a journal meanwhile.
 func (sw *steward) dropRemoved(ctx context.Context) (again bool) {
 	var removed []ident.ShardID
-	_ = sw.circle.Directory(func(v directory.View) error { // without a circle there are none
+	_ = sw.circle.Directory(func(v circlestate.View) error { // without a circle there are none
 		removed = v.RemovedSpaces()
 		return nil
 	})
@@ -124,7 +124,7 @@ func (sw *steward) dropFiles(shard ident.ShardID) error {
 	files, err := statedir.Glob(sw.folder.Path(shard.String() + `[.\-]*`))
 	for _, f := range files {
 		if f != sw.folder.ShardPath(shard, statedir.DotUsed) {
-			err = errors.Join(err, onefile.Remove(f))
+			err = errors.Join(err, atomicfile.Remove(f))
 		}
 	}
 	return err

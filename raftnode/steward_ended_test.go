@@ -9,14 +9,14 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
-func recordOf(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (s directory.Space) {
+func recordOf(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (s circlestate.Space) {
 	t.Helper()
-	allDone(t, b.Node.Directory(func(v directory.View) error {
+	allDone(t, b.Node.Directory(func(v circlestate.View) error {
 		s, _ = v.Space(space)
 		return nil
 	}))
@@ -25,8 +25,8 @@ func recordOf(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (s directo
 
 func endAndRemove(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID) {
 	t.Helper()
-	mustCommand(t, ctx, b, directory.Command{EndSpace: &directory.EndSpace{Space: space}})
-	mustCommand(t, ctx, b, directory.Command{RemoveSpace: &directory.RemoveSpace{Space: space, If: recordOf(t, b, space).Version}})
+	mustCommand(t, ctx, b, circlestate.Command{EndSpace: &circlestate.EndSpace{Space: space}})
+	mustCommand(t, ctx, b, circlestate.Command{RemoveSpace: &circlestate.RemoveSpace{Space: space, If: recordOf(t, b, space).Version}})
 }
 
 func waitNothingLeft(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
@@ -85,11 +85,11 @@ func TestNoBranchBringsARemovedSpaceBack(t *testing.T) {
 		a, b := c.Box("a"), c.Box("b")
 		album, err := a.NewSpace(ctx, "album")
 		allDone(t, err)
-		mustCommand(t, ctx, a, directory.Command{SetMember: &directory.SetMember{Space: album, Account: b.Account, May: directory.Add}})
+		mustCommand(t, ctx, a, circlestate.Command{SetMember: &circlestate.SetMember{Space: album, Account: b.Account, May: circlestate.Add}})
 		endAndRemove(t, ctx, b, space)
 		allDone(t, c.MergeInto(ctx, "a"))
 		until(t, ctx, "a has nothing of it", func() bool { return len(branchesAt(t, a))+len(a.Node.FilesOf(space)) == 0 })
-		if s := recordOf(t, b, album); s.May(b.Account) != directory.Add || recordOf(t, b, space).ID != 0 {
+		if s := recordOf(t, b, album); s.May(b.Account) != circlestate.Add || recordOf(t, b, space).ID != 0 {
 			t.Errorf("the album: %+v; the removed space: %+v", s, recordOf(t, b, space))
 		}
 	})
@@ -114,7 +114,7 @@ func TestAnEndedSpaceHasItsDaysWhateverTheClockSays(t *testing.T) {
 		allDone(t, c.Rise(ctx, 2))
 		a, space := c.Box("a"), newSpace(t, ctx, c, 1)
 		mustPut(t, ctx, a, space, "photo", pattern(100_000))
-		mustCommand(t, ctx, a, directory.Command{Time: 1, EndSpace: &directory.EndSpace{Space: space}})
+		mustCommand(t, ctx, a, circlestate.Command{Time: 1, EndSpace: &circlestate.EndSpace{Space: space}})
 		time.Sleep(70 * time.Second)
 		a.SetClock(365 * 24 * 60 * 60)
 		time.Sleep(100 * time.Second)

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/member"
-	"redhen/raftnode/placement"
-	"redhen/raftnode/recovery"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/recovery"
 )
 
 // A space is lost when its boxes are gone, or the notice for its last copy is over. It goes on in a new era: from a replica
@@ -28,7 +28,7 @@ var (
 
 // lost reports whether no box of the circle is meant to hold a space.
 func (c *circle) lost(shard ident.ShardID) (lost bool) {
-	_ = c.Directory(func(v directory.View) error { // without a circle nothing is known
+	_ = c.Directory(func(v circlestate.View) error { // without a circle nothing is known
 		lost = v.Lost(shard)
 		return nil
 	})
@@ -44,7 +44,7 @@ func (s *Space) gone() error {
 }
 
 // followLoss ends a replica of a lost space that is empty or whose notice is over, and has any other go on; on the loop.
-func (sw *steward) followLoss(shard ident.ShardID, loss *directory.Vacancy) {
+func (sw *steward) followLoss(shard ident.ShardID, loss *circlestate.Vacancy) {
 	sw.forgetSeen(shard)
 	rep, g := sw.replicas.get(shard), sw.loop.groups[shard]
 	if rep == nil {
@@ -73,19 +73,19 @@ func (sw *steward) forgetSeen(shard ident.ShardID) {
 }
 
 // firstOf returns the membership with which a replica begins its space, nil when it gets its state from others.
-func (sw *steward) firstOf(shard ident.ShardID, p directory.Placement, first []placement.Replica, id ident.ReplicaID) *member.Set {
+func (sw *steward) firstOf(shard ident.ShardID, p circlestate.Placement, first []placement.Replica, id ident.ReplicaID) *confstate.Set {
 	if p.Anew == 0 || p.Anew != p.Era || id != p.Begins {
-		return member.First(first, id)
+		return confstate.First(first, id)
 	}
 	sw.forgetSeen(shard)
-	return new(member.Only(id, sw.cfg.Box, p.Era))
+	return new(confstate.Only(id, sw.cfg.Box, p.Era))
 }
 
 // BeginAnew is Node.BeginAnew.
 func (pl *planner) BeginAnew(ctx context.Context, space ident.ShardID) error {
-	var s directory.Space
-	var p directory.Placement
-	err := pl.circle.Directory(func(v directory.View) error {
+	var s circlestate.Space
+	var p circlestate.Placement
+	err := pl.circle.Directory(func(v circlestate.View) error {
 		s, _ = v.Space(space)
 		switch p, _ = v.Placement(space); {
 		case v.Level() < 2:
@@ -102,11 +102,11 @@ func (pl *planner) BeginAnew(ctx context.Context, space ident.ShardID) error {
 	if err != nil {
 		return err
 	}
-	anew := directory.BeginAnew{Space: space, If: p.Version, Box: first[0].Box, Replica: recovery.NewNumber(p.Next)}
-	switch out, err := pl.settler.Command(ctx, directory.Command{BeginAnew: &anew}); {
+	anew := circlestate.BeginAnew{Space: space, If: p.Version, Box: first[0].Box, Replica: recovery.NewNumber(p.Next)}
+	switch out, err := pl.settler.Command(ctx, circlestate.Command{BeginAnew: &anew}); {
 	case err != nil:
 		return err
-	case out.Code != directory.Done:
+	case out.Code != circlestate.Done:
 		return fmt.Errorf("%w: %s", ErrNotLostSpace, out.Code)
 	}
 	return nil

@@ -3,7 +3,7 @@ package raftnode
 import (
 	"time"
 
-	"redhen/raftnode/peer"
+	"redhen/raftnode/network/peer"
 )
 
 // Raft's timers, in ticks of Config.Tick (250 ms): a heartbeat every 0.5 s, an

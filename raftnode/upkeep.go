@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/garbage"
-	"redhen/raftnode/scrub"
-	"redhen/raftnode/uptime"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/maintenance/scrub"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/uptime"
 )
 
 // upkeep is what a box does for the bytes that it keeps, beside people's work: it
@@ -21,7 +21,7 @@ type upkeep struct {
 
 	clock   *uptime.Clock
 	scrub   *scrub.Scrubber
-	garbage *garbage.Collector
+	garbage *gc.Collector
 	lost    chan lostCall
 	counted chan struct{} // closed when every chunk was looked at
 }
@@ -33,7 +33,7 @@ func (u *upkeep) open() {
 		Path: filepath.Join(u.cfg.Dir, statedir.Scrub), Chunks: u.cfg.Chunks, Lists: u.checkLists, Mend: u.mendLost,
 		Logger: u.log, Now: u.now, Every: u.cfg.ScrubEvery,
 	})
-	u.garbage = garbage.New(garbage.Config{
+	u.garbage = gc.New(gc.Config{
 		Chunks: u.cfg.Chunks, Needed: u.roots.needed, Blocked: u.roots.keepsAll, Stay: u.roots.unconfirmed, Now: u.clock.Now,
 		Logger: u.log, Grace: u.cfg.GarbageAfter, Every: u.cfg.SweepEvery,
 		Full: func() bool { return errors.Is(u.cfg.Chunks.Spare(0), chunk.ErrFull) },

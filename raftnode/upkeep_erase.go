@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/entry"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
 )
 
 // The bytes of a small file are in its raft entry, and in pages of the state file. When the file is

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
 )
 
 // noise returns n bytes that repeat nothing, drawn from a seed.

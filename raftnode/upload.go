@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/garbage"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
 )
 
 const (
@@ -52,7 +52,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 		u.ahead.stop()
 		s.uploads.end(u)
 	} else {
-		s.uploads.await(ctx, u, c, cmp.Or(s.cfg.GarbageAfter, garbage.DefaultGrace))
+		s.uploads.await(ctx, u, c, cmp.Or(s.cfg.GarbageAfter, gc.DefaultGrace))
 	}
 	if errors.Is(err, chunk.ErrFull) && u.stored.Load() > 0 || passed && (err != nil || u.broke) { // it has filled disks
 		s.room.clearSoon()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 // aheadChunks is how many go in one push: so many may still be sent of a content that gets no name.

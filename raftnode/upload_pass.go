@@ -7,12 +7,12 @@ import (
 	"sync"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/exchange"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/peer"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
 )
 
 // serviceFree is the service, of level 2, by which a box says how many bytes it has room for.
@@ -173,7 +173,7 @@ type passage struct {
 // pass reports whether a chunk is on disk at enough other boxes. rest is how many bytes are yet to find room.
 func (p *passage) pass(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.begin.Do(func() { p.to = p.s.takers(ctx, rest) })
-	if ctx = exchange.For(ctx, p.s.id); p.s.circle.ownSpace(p.s.id) {
+	if ctx = chunksync.For(ctx, p.s.id); p.s.circle.ownSpace(p.s.id) {
 		ctx = transport.Own(ctx)
 	}
 	var all sync.WaitGroup

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"redhen/raftnode"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
 )
 
 func TestAFullHousePassesBytesOn(t *testing.T) {
@@ -129,7 +129,7 @@ func TestNoCommandWaitsForEver(t *testing.T) {
 		w.c.Box("b").Crash()
 		ctx, end := context.WithCancel(context.Background())
 		defer time.AfterFunc(time.Minute, end).Stop()
-		if _, err := w.a.Node.Command(ctx, directory.Command{SetBox: &directory.SetBox{}}); !errors.Is(err, raftnode.ErrApart) || ctx.Err() != nil {
+		if _, err := w.a.Node.Command(ctx, circlestate.Command{SetBox: &circlestate.SetBox{}}); !errors.Is(err, raftnode.ErrApart) || ctx.Err() != nil {
 			w.Errorf("%v; the caller: %v", err, ctx.Err())
 		}
 	})

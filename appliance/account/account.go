@@ -20,11 +20,11 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"redhen/appliance/guess"
-	"redhen/appliance/logout"
+	"redhen/appliance/account/revocation"
+	"redhen/appliance/account/throttle"
 	"redhen/provision/ident"
-	"redhen/provision/letters"
-	"redhen/raftnode/directory"
+	"redhen/provision/text/translit"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Errors that a door turns into sentences. See also SlowError.
@@ -73,7 +73,7 @@ const busyWait = 5 * time.Second
 // Directory gives a look at the directory; *raftnode.Node does.
 type Directory interface {
 	// Directory calls fn with a view that holds until fn returns.
-	Directory(fn func(directory.View) error) error
+	Directory(fn func(circlestate.View) error) error
 }
 
 // Config is what Accounts needs.
@@ -85,7 +85,7 @@ type Config struct {
 	// Hasher is required; a box has one, so that its memory is bounded.
 	Hasher *Hasher
 	// Logouts has the sessions that were ended; nil: they end at this box alone, while it runs.
-	Logouts *logout.Book
+	Logouts *revocation.Book
 	// KnownFile keeps the addresses at which people logged in; empty: none does.
 	KnownFile string
 	// Seen hears that a person has shown themselves: by a log-in, or by their password for something
@@ -102,7 +102,7 @@ type Config struct {
 // Accounts answers who somebody is. It is safe for concurrent use.
 type Accounts struct {
 	cfg      Config
-	guard    *guess.Guard
+	guard    *throttle.Guard
 	outside  chan struct{} // the places in the line of hashes that strangers may take
 	verdicts *verdicts
 	codes    *once // that logged somebody in here
@@ -131,10 +131,10 @@ func New(cfg Config) (*Accounts, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	if cfg.Logouts == nil {
-		cfg.Logouts = logout.Open(logout.Config{})
+		cfg.Logouts = revocation.Open(revocation.Config{})
 	}
 	a := &Accounts{
-		cfg: cfg, guard: guess.New(guess.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
+		cfg: cfg, guard: throttle.New(throttle.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
 		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Date), knocks: newOnce(cfg.Date), nobody: cfg.Hasher.nobody(),
 	}
 	rand.Read(a.secret[:]) // never fails (crypto/rand, Go 1.24)
@@ -159,8 +159,8 @@ func (a *Accounts) Login(ctx context.Context, name, password string) (token stri
 // The errors are those of Login.
 func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error) {
 	if secret, ok := cleanDevicePassword(password); ok {
-		var person directory.Account
-		err := a.look(func(v directory.View) {
+		var person circlestate.Account
+		err := a.look(func(v circlestate.View) {
 			var known bool
 			if person, known = v.AccountByName(CleanName(name)); !known {
 				person, _ = search(v, name, a.spelled.spell)
@@ -180,9 +180,9 @@ func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (id
 
 // checkOne finds the account and checks its own password: each new guess is counted
 // before it is hashed; the same guess again, right or wrong, costs nothing.
-func (a *Accounts) checkOne(ctx context.Context, name, password string) (directory.Account, error) {
+func (a *Accounts) checkOne(ctx context.Context, name, password string) (circlestate.Account, error) {
 	if len(password) > maxPassword || len(name) > maxPassword {
-		return directory.Account{}, ErrWrong
+		return circlestate.Account{}, ErrWrong
 	}
 	person, known, err := a.byName(CleanName(name))
 	named := known
@@ -190,7 +190,7 @@ func (a *Accounts) checkOne(ctx context.Context, name, password string) (directo
 		person, known, err = a.search(name)
 	}
 	if err != nil {
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	}
 	try := a.try(ctx, name, person)
 	key := a.verdictKey(fmt.Sprint(try), person, password)
@@ -210,25 +210,25 @@ func (a *Accounts) checkOne(ctx context.Context, name, password string) (directo
 	}
 	switch {
 	case err != nil:
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	case !right || !known:
-		return directory.Account{}, ErrWrong
+		return circlestate.Account{}, ErrWrong
 	}
 	return person, nil
 }
 
 // whose is what guesses are counted by: the account, however its name is spelled, or a name
 // that is nobody's.
-func whose(typed string, person directory.Account) string {
+func whose(typed string, person circlestate.Account) string {
 	if person.ID != "" {
 		return string(person.ID)
 	}
-	return "? " + strings.Join(loosely(letters.Words(bare(typed))), "")
+	return "? " + strings.Join(loosely(translit.Words(bare(typed))), "")
 }
 
 // judge hashes once for all who ask the same thing at the same time. The hash goes
 // on when one of them leaves.
-func (a *Accounts) judge(ctx context.Context, key [32]byte, try guess.Try, person directory.Account, password string) (bool, error) {
+func (a *Accounts) judge(ctx context.Context, key [32]byte, try throttle.Try, person circlestate.Account, password string) (bool, error) {
 	done := a.flights.DoChan(string(key[:]), func() (any, error) {
 		turn, wait := a.guard.Begin(try)
 		if wait > 0 {
@@ -271,7 +271,7 @@ func (a *Accounts) hash(ctx context.Context, stranger bool, record []byte, passw
 
 // verdictKey names the guess of one caller against one version of an account, so that a changed
 // password or a removed account makes it void.
-func (a *Accounts) verdictKey(who string, person directory.Account, password string) [32]byte {
+func (a *Accounts) verdictKey(who string, person circlestate.Account, password string) [32]byte {
 	m := hmac.New(sha256.New, a.secret[:])
 	for _, s := range []string{who, string(person.ID), password} {
 		m.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))
@@ -281,19 +281,19 @@ func (a *Accounts) verdictKey(who string, person directory.Account, password str
 	return [32]byte(m.Sum(nil))
 }
 
-func (a *Accounts) byName(name string) (person directory.Account, ok bool, err error) {
-	err = a.look(func(v directory.View) { person, ok = v.AccountByName(name) })
+func (a *Accounts) byName(name string) (person circlestate.Account, ok bool, err error) {
+	err = a.look(func(v circlestate.View) { person, ok = v.AccountByName(name) })
 	return person, ok, err
 }
 
-func (a *Accounts) search(typed string) (person directory.Account, ok bool, err error) {
-	err = a.look(func(v directory.View) { person, ok = search(v, typed, a.spelled.spell) })
+func (a *Accounts) search(typed string) (person circlestate.Account, ok bool, err error) {
+	err = a.look(func(v circlestate.View) { person, ok = search(v, typed, a.spelled.spell) })
 	return person, ok, err
 }
 
-func (a *Accounts) byID(id ident.AccountID) (person directory.Account, err error) {
+func (a *Accounts) byID(id ident.AccountID) (person circlestate.Account, err error) {
 	var ok bool
-	err = a.look(func(v directory.View) { person, ok = v.Account(id) })
+	err = a.look(func(v circlestate.View) { person, ok = v.Account(id) })
 	if err == nil && (!ok || person.Removed) {
 		err = ErrUnknown
 	}
@@ -301,8 +301,8 @@ func (a *Accounts) byID(id ident.AccountID) (person directory.Account, err error
 }
 
 // look takes nothing from a view that met a damaged record.
-func (a *Accounts) look(fn func(directory.View)) error {
-	err := a.cfg.Directory.Directory(func(v directory.View) error {
+func (a *Accounts) look(fn func(circlestate.View)) error {
+	err := a.cfg.Directory.Directory(func(v circlestate.View) error {
 		fn(v)
 		return v.Err()
 	})

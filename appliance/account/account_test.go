@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func TestLogin(t *testing.T) {
@@ -41,7 +41,7 @@ func TestLoginWithoutAPasswordSetIsRefused(t *testing.T) {
 	w := newWorld(t)
 	person := w.account("hen2")
 	person.Password = nil
-	w.do(directory.Command{PutAccount: &directory.PutAccount{Account: person, If: person.Version}})
+	w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: person, If: person.Version}})
 	if _, _, err := w.at(1).Login(t.Context(), "hen2", ""); !errors.Is(err, ErrWrong) {
 		t.Errorf("got %v, want ErrWrong", err)
 	}
@@ -129,7 +129,7 @@ func TestOnlyTheFirstUseOfAPasswordIsHashed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &put})
+	w.do(circlestate.Command{PutAccount: &put})
 	if check(password) || !check("four white hens") {
 		t.Error("the memory outlived a change of the password")
 	}

@@ -4,13 +4,13 @@ import (
 	"strings"
 
 	"redhen/provision/ident"
-	"redhen/provision/letters"
-	"redhen/raftnode/directory"
+	"redhen/provision/text/translit"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Called returns what people call each account: the name of its person, and with it the login
 // name where another person's name is the same, or nearly so.
-func Called(accounts []directory.Account) map[ident.AccountID]string {
+func Called(accounts []circlestate.Account) map[ident.AccountID]string {
 	bear := map[string]int{}
 	for _, a := range accounts {
 		bear[sound(a)]++
@@ -26,7 +26,7 @@ func Called(accounts []directory.Account) map[ident.AccountID]string {
 }
 
 // FullName is what friends call somebody.
-func FullName(a directory.Account) string {
+func FullName(a circlestate.Account) string {
 	if a.FullName != "" {
 		return a.FullName
 	}
@@ -34,16 +34,16 @@ func FullName(a directory.Account) string {
 }
 
 // sound is the same for names that are easily taken for each other.
-func sound(a directory.Account) string {
+func sound(a circlestate.Account) string {
 	name := FullName(a)
-	if s := strings.Join(loosely(letters.Words(name)), " "); s != "" {
+	if s := strings.Join(loosely(translit.Words(name)), " "); s != "" {
 		return s
 	}
 	return name
 }
 
 // Namesakes lists the accounts that somebody of that name may have already.
-func Namesakes(accounts []directory.Account, name string) (list []directory.Account) {
+func Namesakes(accounts []circlestate.Account, name string) (list []circlestate.Account) {
 	for _, a := range accounts {
 		if MayBe(name, a.FullName) || MayBe(name, a.Name) {
 			list = append(list, a)

@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // People of one name are told apart by what they log in with; others need not be.
 func TestTwinsAreCalledByTheirLoginNamesToo(t *testing.T) {
-	people := []directory.Account{
+	people := []circlestate.Account{
 		{ID: "1", Name: "clara", FullName: "Clara Müller-Höß"}, {ID: "2", Name: "clara2", FullName: "clara Mueller Höss"},
 		{ID: "3", Name: "ben", FullName: "Ben Carter"}, {ID: "4", Name: "ben2", FullName: "Ben Miller"},
 		{ID: "5", Name: "dora"}, {ID: "6", Name: "d", FullName: "Dora"},
@@ -26,7 +26,7 @@ func TestTwinsAreCalledByTheirLoginNamesToo(t *testing.T) {
 }
 
 func TestNamesakes(t *testing.T) {
-	people := []directory.Account{{Name: "clara.muller-hoss", FullName: "Clara Müller-Höß"}, {Name: "ben", FullName: "Ben"}}
+	people := []circlestate.Account{{Name: "clara.muller-hoss", FullName: "Clara Müller-Höß"}, {Name: "ben", FullName: "Ben"}}
 	for name, want := range map[string]int{
 		"Clara Müller-Höß": 1, "clara": 1, "Clara Mueller": 1, "Clara Schmidt": 0, "Ben Carter": 1, "Benno": 0, "Dora": 0, "": 0, "🐔": 0,
 	} {

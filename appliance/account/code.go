@@ -14,7 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Errors of codes: each says what became of one, so that a door can say what to do.
@@ -50,8 +50,8 @@ const (
 // that all boxes know: it holds for minutes, and once at each box.
 type Code struct {
 	Purpose Purpose
-	Person  directory.Account // as this box knows them
-	By      ident.AccountID   // who had it made
+	Person  circlestate.Account // as this box knows them
+	By      ident.AccountID     // who had it made
 	Until   time.Time
 }
 
@@ -116,7 +116,7 @@ func (a *Accounts) OpenCode(text string) (Code, error) {
 	var boxes []roster.Box
 	c := Code{Purpose: b.Purpose, By: accountID(b.By), Until: time.Unix(int64(b.Until), 0)}
 	known, mayHelp := false, false
-	err = a.look(func(v directory.View) {
+	err = a.look(func(v circlestate.View) {
 		boxes = v.Roster().Members()
 		c.Person, known = v.Account(accountID(b.Account))
 		mayHelp = MayHelp(v, c.By, c.Person.ID)
@@ -182,10 +182,10 @@ func (a *Accounts) LoginByCode(text string) (token string, s Session, err error)
 
 // ResetByCode makes the change that sets a new password by a code. It names the version of the
 // account for which the code holds: of two such changes, at whatever boxes, one comes to pass.
-func (a *Accounts) ResetByCode(ctx context.Context, text, password string) (directory.PutAccount, Code, error) {
+func (a *Accounts) ResetByCode(ctx context.Context, text, password string) (circlestate.PutAccount, Code, error) {
 	c, err := a.openFor(ToReset, text)
 	if err != nil {
-		return directory.PutAccount{}, c, err
+		return circlestate.PutAccount{}, c, err
 	}
 	person := c.Person
 	person.SealedKey = nil // lost with the old password

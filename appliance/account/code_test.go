@@ -10,7 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // code is one for hen1 that box 3 made, with the help of hen3.
@@ -48,7 +48,7 @@ func TestACodeSetsOnePassword(t *testing.T) {
 	if err != nil || second.If != first.If {
 		t.Fatalf("at the same time: If %d and %d, %v", first.If, second.If, err) // the circle takes one
 	}
-	w.do(directory.Command{PutAccount: &first})
+	w.do(circlestate.Command{PutAccount: &first})
 	w.wantCode("used", 3, text, ErrCodeUsed)
 	if _, _, err := w.at(2).ResetByCode(t.Context(), text, "two eggs a day"); !errors.Is(err, ErrCodeUsed) {
 		t.Errorf("a second time: %v", err)
@@ -87,7 +87,7 @@ func TestWhatBecameOfACode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &ended})
+	w.do(circlestate.Command{PutAccount: &ended})
 	w.wantCode("all sessions were ended", 1, text, ErrCodeUsed)
 
 	text = w.code(ToReset, time.Hour)

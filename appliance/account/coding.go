@@ -13,7 +13,7 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/unicode/norm"
 
-	"redhen/provision/coding"
+	"redhen/provision/text/charset"
 )
 
 // codings are how programs wrote text before UTF-8, and some do still, the most usual first.
@@ -41,7 +41,7 @@ func readings(s string) (list []string) {
 		add(norm.NFKC.String(s), nil)
 		return list
 	}
-	add(coding.Of([]byte(s)).Read([]byte(s)), nil)
+	add(charset.Of([]byte(s)).Read([]byte(s)), nil)
 	for _, c := range codings() {
 		add(c.NewDecoder().String(s))
 	}

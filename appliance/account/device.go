@@ -12,7 +12,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Realm is the realm of Digest authentication (RFC 7616) at every box. It is part
@@ -42,7 +42,7 @@ type deviceRecord struct {
 
 // NewDevice draws a password for one program or machine of the account with that
 // login name. The password is returned once and stored nowhere.
-func NewDevice(name, label string) (d directory.Device, password string) {
+func NewDevice(name, label string) (d circlestate.Device, password string) {
 	password = drawDevicePassword()
 	ha1 := []byte(name + ":" + Realm + ":" + password)
 	r := deviceRecord{
@@ -52,7 +52,7 @@ func NewDevice(name, label string) (d directory.Device, password string) {
 	}
 	var id [4]byte
 	rand.Read(id[:])
-	return directory.Device{ID: hex.EncodeToString(id[:]), Name: label, Record: wire.MustMarshal(r)}, password
+	return circlestate.Device{ID: hex.EncodeToString(id[:]), Name: label, Record: wire.MustMarshal(r)}, password
 }
 
 func drawDevicePassword() string {
@@ -100,14 +100,14 @@ func IsDevicePassword(typed string) bool {
 }
 
 // DeviceWith returns the device that has this password.
-func DeviceWith(devices []directory.Device, password string) (directory.Device, bool) {
+func DeviceWith(devices []circlestate.Device, password string) (circlestate.Device, bool) {
 	secret, ok := cleanDevicePassword(password)
 	for i, d := range devices {
 		if ok && matchDevice(devices[i:i+1], secret) {
 			return d, true
 		}
 	}
-	return directory.Device{}, false
+	return circlestate.Device{}, false
 }
 
 func deviceSum(password string) [32]byte {
@@ -125,7 +125,7 @@ func decodeDevice(b []byte) (r deviceRecord, err error) {
 }
 
 // matchDevice looks at every device, so that time tells nothing.
-func matchDevice(devices []directory.Device, password string) bool {
+func matchDevice(devices []circlestate.Device, password string) bool {
 	sum, found := deviceSum(password), 0
 	for _, d := range devices {
 		if r, err := decodeDevice(d.Record); err == nil {
@@ -136,7 +136,7 @@ func matchDevice(devices []directory.Device, password string) bool {
 }
 
 // WithoutDigest returns the device with a record that serves Basic authentication only.
-func WithoutDigest(d directory.Device) directory.Device {
+func WithoutDigest(d circlestate.Device) circlestate.Device {
 	if r, err := decodeDevice(d.Record); err == nil {
 		d.Record = wire.MustMarshal(deviceRecord{Format: r.Format, Sum: r.Sum})
 	}
@@ -161,12 +161,12 @@ func (a *Accounts) Digests(ctx context.Context, name, realm string) (ident.Accou
 // DigestsBy is Digests with the algorithm named; none for an unknown one.
 func (a *Accounts) DigestsBy(_ context.Context, alg Algorithm, name, realm string) (ident.AccountID, []string) {
 	// The client hashed the name as it was typed: no cleaning here.
-	var person directory.Account
+	var person circlestate.Account
 	var ok bool
-	err := a.look(func(v directory.View) {
+	err := a.look(func(v circlestate.View) {
 		person, ok = v.AccountByName(name)
 		// mutant: take Digest hashes that a stolen box has
-		person.Devices = slices.DeleteFunc(person.Devices, func(d directory.Device) bool { return v.DigestExposed(person.ID, d.ID) })
+		person.Devices = slices.DeleteFunc(person.Devices, func(d circlestate.Device) bool { return v.DigestExposed(person.ID, d.ID) })
 	})
 	if err != nil || !ok {
 		return "", nil

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
-func (w *world) addDevice(name, label string) (directory.Device, string) {
+func (w *world) addDevice(name, label string) (circlestate.Device, string) {
 	d, secret := NewDevice(name, label)
-	w.do(directory.Command{AddDevice: &directory.AddDevice{Account: w.account(name).ID, Device: d}})
+	w.do(circlestate.Command{AddDevice: &circlestate.AddDevice{Account: w.account(name).ID, Device: d}})
 	return d, secret
 }
 
@@ -41,7 +41,7 @@ func TestADevicePasswordNeedsNoHash(t *testing.T) {
 	if _, ok := letIn(a.CheckPassword(t.Context(), "nobody", secret)); ok {
 		t.Error("it opens no account")
 	}
-	w.do(directory.Command{RemoveDevice: &directory.RemoveDevice{Account: w.keepers[0].ID, Device: phone.ID}})
+	w.do(circlestate.Command{RemoveDevice: &circlestate.RemoveDevice{Account: w.keepers[0].ID, Device: phone.ID}})
 	for range 1000 { // a lost phone may go on trying: it is no guess at the account
 		if _, ok := letIn(a.CheckPassword(from(t, "192.168.1.7"), "hen1", secret)); ok {
 			t.Fatal("a removed device gets in")
@@ -87,7 +87,7 @@ func TestDevicePasswordsAreRandomAndReadable(t *testing.T) {
 
 func TestDeviceRecordsDoNotHoldThePassword(t *testing.T) {
 	d, secret := NewDevice("hen1", "Phone")
-	if bytes.Contains(d.Record, []byte(secret)) || d.Name != "Phone" || directory.CheckName(d.ID) != nil {
+	if bytes.Contains(d.Record, []byte(secret)) || d.Name != "Phone" || circlestate.CheckName(d.ID) != nil {
 		t.Errorf("got %+v", d)
 	}
 }
@@ -136,10 +136,10 @@ func TestDeviceRecordIsGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !matchDevice([]directory.Device{{Record: record}}, secret) {
+	if !matchDevice([]circlestate.Device{{Record: record}}, secret) {
 		t.Error("the password is not known")
 	}
-	if matchDevice([]directory.Device{{Record: record[:9]}, {}}, secret) {
+	if matchDevice([]circlestate.Device{{Record: record[:9]}, {}}, secret) {
 		t.Error("a broken record lets in")
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"redhen/provision/letters"
-	"redhen/raftnode/directory"
+	"redhen/provision/text/translit"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Find returns the account that a person means by what they typed to log in: the login name,
 // or their own name in any way in which people write it, as long as it is only theirs.
-func Find(v directory.View, typed string) (directory.Account, bool) {
+func Find(v circlestate.View, typed string) (circlestate.Account, bool) {
 	if a, ok := v.AccountByName(CleanName(typed)); ok {
 		return a, true
 	}
@@ -21,7 +21,7 @@ func Find(v directory.View, typed string) (directory.Account, bool) {
 
 // search finds an account by the name of its person. Those whom it suits best count, and
 // of two it is neither's. spell is spellingsOf, or remembers what that said.
-func search(v directory.View, typed string, spell func(string) spellings) (found directory.Account, ok bool) {
+func search(v circlestate.View, typed string, spell func(string) spellings) (found circlestate.Account, ok bool) {
 	if !utf8.ValidString(typed) { // from a program that is older than UTF-8
 		for _, reading := range readings(typed) {
 			if found, ok = search(v, strings.ToValidUTF8(reading, ""), spell); ok {
@@ -45,7 +45,7 @@ func search(v directory.View, typed string, spell func(string) spellings) (found
 		return search(v, name, spell)
 	}
 	if !ok {
-		return directory.Account{}, false
+		return circlestate.Account{}, false
 	}
 	return found, true
 }
@@ -78,8 +78,8 @@ func bare(typed string) string {
 type spellings [4][]string
 
 func spellingsOf(name string) spellings {
-	words := letters.Words(name)
-	return spellings{letters.Plain(name), words, letters.WithUmlauts(name), loosely(words)}
+	words := translit.Words(name)
+	return spellings{translit.Plain(name), words, translit.WithUmlauts(name), loosely(words)}
 }
 
 // habits are ways to spell the same sound: Sergey, Sergei and Sergej, Jörg, Joerg and Jorg.
@@ -156,7 +156,7 @@ type memory struct {
 }
 
 // maxSpelled bounds a memory: two names of each account, and some that changed.
-const maxSpelled = 3 * directory.MaxAccounts
+const maxSpelled = 3 * circlestate.MaxAccounts
 
 func (m *memory) spell(name string) spellings {
 	m.mu.Lock()

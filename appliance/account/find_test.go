@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/unicode/norm"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // called adds people with a login name and a name of their own.
@@ -21,7 +21,7 @@ func (w *world) called(names ...[2]string) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		w.do(directory.Command{PutAccount: &directory.PutAccount{Account: person}})
+		w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: person}})
 	}
 }
 
@@ -44,8 +44,8 @@ func TestEveryWayToWriteOnesNameLeadsIn(t *testing.T) {
 		"":                {"Anna", "anna", "Berg", "A", "Nobody", "Frau", "Mr Berg", "", " ", ".", "Kern Weiß", "Hen", "anna.kern/", "Xanna Kern", "@", `\`},
 	} {
 		for _, name := range typed {
-			var got directory.Account
-			w.look(func(v directory.View) { got, _ = Find(v, name) })
+			var got circlestate.Account
+			w.look(func(v circlestate.View) { got, _ = Find(v, name) })
 			if got.Name != want {
 				t.Errorf("%q is taken for %q, want %q", name, got.Name, want)
 			}

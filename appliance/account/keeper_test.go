@@ -7,7 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func TestAKeepersKeyOpensWithThePasswordOnly(t *testing.T) {
@@ -69,7 +69,7 @@ func TestChangingThePasswordSealsTheKeyAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &put})
+	w.do(circlestate.Command{PutAccount: &put})
 	before, after := w.keepers[0], w.account("hen1")
 	if !after.KeeperKey.Equal(before.KeeperKey) || bytes.Equal(after.SealedKey, before.SealedKey) || after.Epoch != before.Epoch+1 {
 		t.Errorf("epoch %d; key kept: %v", after.Epoch, after.KeeperKey.Equal(before.KeeperKey))
@@ -96,7 +96,7 @@ func TestAForgottenPasswordTakesTheKeyAlong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &put})
+	w.do(circlestate.Command{PutAccount: &put})
 	if _, _, err := a.Login(t.Context(), "hen2", "four white hens"); err != nil {
 		t.Errorf("login: %v", err)
 	}
@@ -117,12 +117,12 @@ func TestAPasswordBringsAKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &directory.PutAccount{Account: guest}})
+	w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: guest}})
 	reset, err := a.ResetPassword(t.Context(), guest.ID, "four white hens")
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &reset})
+	w.do(circlestate.Command{PutAccount: &reset})
 	key, err := a.KeeperKey(t.Context(), guest.ID, "four white hens")
 	if err != nil || !bytes.Equal(key.Public(), reset.Account.KeeperKey) {
 		t.Errorf("after a reset: %v", err)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const (
@@ -79,18 +79,18 @@ func (k Knock) ID() [16]byte {
 }
 
 // Device is what lets the app in. It serves Basic alone: Digest needs the password itself.
-func (k Knock) Device() directory.Device {
+func (k Knock) Device() circlestate.Device {
 	id := k.ID()
 	r := deviceRecord{Format: format, Sum: k.sum}
-	return directory.Device{ID: hex.EncodeToString(id[:8]), Name: k.App, Record: wire.MustMarshal(r)}
+	return circlestate.Device{ID: hex.EncodeToString(id[:8]), Name: k.App, Record: wire.MustMarshal(r)}
 }
 
 // Collect returns what the app with this token logs in with: in the minutes after a person's
 // yes, and once at this box. Until then, and ever after, the error is ErrUnknown.
 func (a *Accounts) Collect(token string) (login, password string, err error) {
 	password = passwordOf(strings.TrimSpace(token))
-	var device directory.Device
-	err = a.look(func(v directory.View) {
+	var device circlestate.Device
+	err = a.look(func(v circlestate.View) {
 		for _, person := range v.Accounts() {
 			if d, ok := DeviceWith(person.Devices, password); ok {
 				login, device = person.Name, d

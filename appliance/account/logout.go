@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // maxNumber bounds the numbers of sessions; as milliseconds it is 70 minutes.
@@ -32,7 +32,7 @@ func (a *Accounts) newNumber(id ident.AccountID) (n uint32) {
 	for range 4 {
 		n = 1 + rand.Uint32N(maxNumber)
 		ended := false
-		if err := a.look(func(v directory.View) { ended = a.cfg.Logouts.Ended(v, id, n, a.cfg.Date()) }); err != nil || !ended {
+		if err := a.look(func(v circlestate.View) { ended = a.cfg.Logouts.Ended(v, id, n, a.cfg.Date()) }); err != nil || !ended {
 			break
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"redhen/provision/letters"
-	"redhen/raftnode/directory"
+	"redhen/provision/text/translit"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const (
@@ -33,7 +33,7 @@ var (
 // CheckName refuses what cannot be a login name: the directory's rules, and names
 // that stand for something else in addresses and logs.
 func CheckName(name string) error {
-	if directory.CheckName(name) != nil {
+	if circlestate.CheckName(name) != nil {
 		return ErrName
 	}
 	switch name {
@@ -60,7 +60,7 @@ const maxLogin = 32 // bytes
 // name that nobody here can write out gets a short one, always the same. It returns "" for
 // an empty name.
 func SuggestName(person string) string {
-	name := letters.Login(person)
+	name := translit.Login(person)
 	if errors.Is(CheckName(name), ErrReserved) {
 		name += ".hen"
 	}

@@ -6,16 +6,16 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // When two circles become one, a login name may be taken. Who brought it gets another, and goes on with
 // the old one, too: browsers and programs have it saved. The password tells which of the two is meant.
 
 // meant returns whom a login name stands for, if it was somebody's before their circle came; else nil.
-func (a *Accounts) meant(typed string) (people []directory.Account) {
+func (a *Accounts) meant(typed string) (people []circlestate.Account) {
 	name := CleanName(bare(typed))
-	_ = a.look(func(v directory.View) { people = v.Meant(name, a.cfg.Key.BoxID()) }) // whoever looks next is told
+	_ = a.look(func(v circlestate.View) { people = v.Meant(name, a.cfg.Key.BoxID()) }) // whoever looks next is told
 	if len(people) == 1 && people[0].Name == name {
 		return nil
 	}
@@ -43,15 +43,15 @@ const (
 )
 
 // check finds the account and checks its own password.
-func (a *Accounts) check(ctx context.Context, name, password string, first precedence) (directory.Account, error) {
+func (a *Accounts) check(ctx context.Context, name, password string, first precedence) (circlestate.Account, error) {
 	if len(name) > maxPassword {
-		return directory.Account{}, ErrWrong
+		return circlestate.Account{}, ErrWrong
 	}
 	people := a.meant(name)
 	if len(people) == 0 {
 		return a.checkOne(ctx, name, password)
 	}
-	holds := func(p directory.Account) bool { return p.Name == CleanName(bare(name)) }
+	holds := func(p circlestate.Account) bool { return p.Name == CleanName(bare(name)) }
 	if i := slices.IndexFunc(people, holds); i > 0 && first == holderFirst {
 		people = slices.Concat(people[i:i+1], people[:i], people[i+1:])
 	}
@@ -65,7 +65,7 @@ func (a *Accounts) check(ctx context.Context, name, password string, first prece
 			last = err
 		}
 	}
-	return directory.Account{}, last
+	return circlestate.Account{}, last
 }
 
 // Confirm checks, by a login such as Accounts.Login, that a password is that of whoever has the session, and not a namesake's.

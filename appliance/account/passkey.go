@@ -13,7 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrPasskey says that what a browser sent is no passkey of the account, or came too late.
@@ -39,7 +39,7 @@ type Passkeys struct {
 func (a *Accounts) Passkeys() *Passkeys { return &Passkeys{a: a, used: newOnce(a.cfg.Date)} }
 
 // person is an account as the library sees it.
-type person struct{ directory.Account }
+type person struct{ circlestate.Account }
 
 var _ webauthn.User = person{}
 
@@ -118,7 +118,7 @@ func (p *Passkeys) recall(what, kept string) (s question, err error) {
 		return s, ErrPasskey
 	}
 	member := false
-	if err := p.a.look(func(v directory.View) { member = v.Roster().Active(q.Box) }); err != nil {
+	if err := p.a.look(func(v circlestate.View) { member = v.Roster().Active(q.Box) }); err != nil {
 		return s, err
 	}
 	now := p.a.cfg.Date()
@@ -172,31 +172,31 @@ func (p *Passkeys) question(what string, options any, s *webauthn.SessionData) (
 }
 
 // Registered judges the answer of a browser, and returns the passkey to be added.
-func (p *Passkeys) Registered(of Party, id ident.AccountID, kept string, answer []byte, name string) (directory.AddPasskey, error) {
+func (p *Passkeys) Registered(of Party, id ident.AccountID, kept string, answer []byte, name string) (circlestate.AddPasskey, error) {
 	acc, err := p.a.byID(id)
 	if err != nil {
-		return directory.AddPasskey{}, err
+		return circlestate.AddPasskey{}, err
 	}
 	s, err := p.recall("register", kept)
 	if err != nil {
-		return directory.AddPasskey{}, err
+		return circlestate.AddPasskey{}, err
 	}
 	w, err := of.open()
 	if err != nil {
-		return directory.AddPasskey{}, err
+		return circlestate.AddPasskey{}, err
 	}
 	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
-		return directory.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
+		return circlestate.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
 	}
 	c, err := w.CreateCredential(person{acc}, s.SessionData, parsed)
 	if err != nil {
-		return directory.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
+		return circlestate.AddPasskey{}, fmt.Errorf("%w: %v", ErrPasskey, err)
 	}
 	if !p.useUp(s) {
-		return directory.AddPasskey{}, ErrPasskey
+		return circlestate.AddPasskey{}, ErrPasskey
 	}
-	return directory.AddPasskey{Account: acc.ID, Passkey: directory.Passkey{
+	return circlestate.AddPasskey{Account: acc.ID, Passkey: circlestate.Passkey{
 		ID: c.ID, Name: strings.TrimSpace(name), PublicKey: c.PublicKey, Flags: uint8(c.Flags.ProtocolValue()),
 	}}, nil
 }
@@ -228,7 +228,7 @@ func (p *Passkeys) Login(of Party, kept string, answer []byte) (token string, se
 	if err != nil {
 		return "", Session{}, fmt.Errorf("%w: %v", ErrPasskey, err)
 	}
-	var acc directory.Account
+	var acc circlestate.Account
 	find := func(_, handle []byte) (webauthn.User, error) {
 		acc, err = p.a.byID(ident.AccountID(handle))
 		return person{acc}, err

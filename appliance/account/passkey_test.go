@@ -14,7 +14,7 @@ func hens() Party {
 }
 
 // What one box asked any other may judge, once, and for five minutes. (That a real browser's
-// answer fits is shown by cmd/redhen/name.)
+// answer fits is shown by cmd/redhen/e2e/publicname.)
 func TestWhatABoxAskedOfABrowser(t *testing.T) {
 	w := newWorld(t)
 	first, second := w.at(1).Passkeys(), w.at(2).Passkeys()

@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/logout"
+	"redhen/appliance/account/revocation"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // How long sessions live.
 const (
 	// SessionLife is the longest time from issue to end.
-	SessionLife = logout.TokenLife
+	SessionLife = revocation.TokenLife
 	// renewAfter is the age at which a session should be replaced by a fresh one.
 	renewAfter = 7 * 24 * time.Hour
 	// goneGrace is how long the sessions that a burnt box issued stay good, so that
@@ -58,13 +58,13 @@ type claims struct {
 }
 
 // begin signs the first token of a new session.
-func (a *Accounts) begin(person directory.Account) (string, Session) {
+func (a *Accounts) begin(person circlestate.Account) (string, Session) {
 	a.cfg.Seen(person.ID)
 	return a.issue(person, "", a.newNumber(person.ID))
 }
 
 // issue signs a token for an account as it is now.
-func (a *Accounts) issue(person directory.Account, host string, number uint32) (string, Session) {
+func (a *Accounts) issue(person circlestate.Account, host string, number uint32) (string, Session) {
 	now := a.cfg.Date()
 	c := claims{
 		Account: person.ID, Epoch: person.Epoch, Box: a.cfg.Key.BoxID(),
@@ -156,10 +156,10 @@ func (a *Accounts) Verify(token string) (Session, error) {
 
 // verify checks claims that their box has signed.
 func (a *Accounts) verify(c claims) (Session, error) {
-	var person directory.Account
+	var person circlestate.Account
 	var ok, ended bool
 	var box roster.Box
-	err := a.look(func(v directory.View) {
+	err := a.look(func(v circlestate.View) {
 		person, ok = v.Account(c.Account)
 		box, _ = v.Roster().Box(c.Box)
 		ended = a.cfg.Logouts.Ended(v, c.Account, c.number(), time.UnixMilli(c.Issued))

@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func (w *world) session(box int, name string) string {
@@ -68,7 +68,7 @@ func TestAnEpochEndsAllOlderSessions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &put})
+	w.do(circlestate.Command{PutAccount: &put})
 	for box := 1; box <= 3; box++ {
 		if _, err := w.at(box).Verify(mine); !errors.Is(err, ErrSession) {
 			t.Errorf("box %d: got %v, want ErrSession", box, err)
@@ -88,9 +88,9 @@ func TestARemovedAccountHasNoSessions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(directory.Command{PutAccount: &directory.PutAccount{Account: guest}})
+	w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: guest}})
 	token := w.session(1, "guest")
-	w.do(directory.Command{RemoveAccount: &directory.RemoveAccount{ID: guest.ID, If: w.account("guest").Version}})
+	w.do(circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, If: w.account("guest").Version}})
 	if _, err := w.at(1).Verify(token); !errors.Is(err, ErrSession) {
 		t.Errorf("got %v, want ErrSession", err)
 	}

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/netip"
 
-	"redhen/appliance/guess"
+	"redhen/appliance/account/throttle"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const (
@@ -54,9 +54,9 @@ func WithMarks(ctx context.Context, marks []string) context.Context {
 }
 
 // try describes a guess at the password of a person, who is zero when the name is nobody's.
-func (a *Accounts) try(ctx context.Context, name string, person directory.Account) guess.Try {
+func (a *Accounts) try(ctx context.Context, name string, person circlestate.Account) throttle.Try {
 	s := sourceOf(ctx)
-	return guess.Try{Secret: whose(name, person), Decoy: person.ID == "", From: s.from, Brought: s.brought, Browser: a.browser(s.marks, person.ID)}
+	return throttle.Try{Secret: whose(name, person), Decoy: person.ID == "", From: s.from, Brought: s.brought, Browser: a.browser(s.marks, person.ID)}
 }
 
 // browser names the browser that shows the marks, if the account was logged in there.
@@ -75,7 +75,7 @@ func (a *Accounts) browser(marks []string, id ident.AccountID) string {
 func (a *Accounts) ours(id ident.BoxID) bool {
 	var box roster.Box
 	known := false
-	err := a.look(func(v directory.View) {
+	err := a.look(func(v circlestate.View) {
 		if r := v.Roster(); r != nil {
 			box, known = r.Box(id)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // ticketBody is what a box signs for a ticket, in this order, big-endian. A ticket says who somebody is to one
@@ -86,7 +86,7 @@ func (a *Accounts) SpendTicket(text, scope string, life time.Duration) (Session,
 // signer finds the box that signed a ticket, among all that the circle ever had.
 func (a *Accounts) signer(t ticketBody, signed, sig []byte) (ident.BoxID, error) {
 	boxes := []ident.BoxID{a.cfg.Key.BoxID()}
-	err := a.look(func(v directory.View) {
+	err := a.look(func(v circlestate.View) {
 		for _, b := range v.Roster().Boxes() {
 			if b.ID != boxes[0] {
 				boxes = append(boxes, b.ID)

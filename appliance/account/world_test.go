@@ -13,8 +13,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/kv"
 )
 
 const password = "three brown hens"
@@ -23,11 +23,11 @@ const password = "three brown hens"
 // box has a keeper: hen1, hen2 and hen3.
 type world struct {
 	t       *testing.T
-	machine directory.Machine
+	machine circlestate.Machine
 	state   *kv.Layer
 	index   uint64
 	hasher  *Hasher
-	keepers []directory.Account
+	keepers []circlestate.Account
 	damaged bool
 
 	mu  sync.Mutex
@@ -58,31 +58,31 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-func (w *world) join(n int, person directory.Account) {
+func (w *world) join(n int, person circlestate.Account) {
 	w.t.Helper()
 	box, inviter, house := boxKey(n), boxKey(1), ident.HouseID(fmt.Sprintf("%016x", n))
 	if n == 1 {
-		w.do(directory.Command{Found: &directory.Found{Account: person, Change: roster.NewFound(roster.FoundBody{
+		w.do(circlestate.Command{Found: &circlestate.Found{Account: person, Change: roster.NewFound(roster.FoundBody{
 			CircleName: "Hens", Box: box.BoxID(), BoxName: "box 1", House: house, HouseName: "house 1",
 			Keeper: person.ID, KeeperKey: person.KeeperKey,
 		}, box)}})
 		return
 	}
 	var circle ident.CircleID
-	w.look(func(v directory.View) { circle = v.Roster().Circle() })
-	w.do(directory.Command{Admit: &directory.Admit{Account: &person, Change: roster.NewAdmit(roster.AdmitBody{
+	w.look(func(v circlestate.View) { circle = v.Roster().Circle() })
+	w.do(circlestate.Command{Admit: &circlestate.Admit{Account: &person, Change: roster.NewAdmit(roster.AdmitBody{
 		Circle: circle, Inviter: inviter.BoxID(), Box: box.BoxID(), BoxName: fmt.Sprint("box ", n),
 		House: house, HouseName: fmt.Sprint("house ", n), Keeper: person.ID, KeeperKey: person.KeeperKey,
 	}, inviter, box)}})
 }
 
 // do applies a command that box 1 proposes.
-func (w *world) do(c directory.Command) {
+func (w *world) do(c circlestate.Command) {
 	w.t.Helper()
 	w.index++
 	c.ID[0], c.ID[1], c.By, c.Time = 1, byte(w.index), cmp.Or(c.By, boxKey(1).BoxID()), w.clock().UnixMilli()
 	out, err := w.machine.Apply(w.state, w.index, c)
-	if err != nil || out.Code != directory.Done {
+	if err != nil || out.Code != circlestate.Done {
 		w.t.Fatalf("command refused: %q, %v", out.Code, err)
 	}
 }
@@ -92,7 +92,7 @@ func (w *world) leaves(kind roster.Kind) {
 	w.t.Helper()
 	at := w.clock().UnixMilli()
 	body := roster.GoneBody{Box: boxKey(3).BoxID(), Time: at}
-	w.look(func(v directory.View) {
+	w.look(func(v circlestate.View) {
 		b, _ := v.Roster().Box(body.Box)
 		body.Circle, body.Rev = v.Roster().Circle(), b.Rev
 	})
@@ -109,7 +109,7 @@ func (w *world) leaves(kind roster.Kind) {
 		roster.Stolen: func() roster.Change { return roster.NewStolen(body, keys...) },
 		roster.Part: func() roster.Change {
 			for n := range 3 {
-				w.do(directory.Command{By: boxKey(n + 1).BoxID(), SetBox: &directory.SetBox{Settings: directory.BoxSettings{Reads: 2}}})
+				w.do(circlestate.Command{By: boxKey(n + 1).BoxID(), SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 2}}})
 			}
 			return roster.NewPart(roster.PartBody{Circle: body.Circle, Boxes: []roster.Lost{{Box: body.Box, Rev: body.Rev}}, Time: at}, keys...)
 		},
@@ -117,13 +117,13 @@ func (w *world) leaves(kind roster.Kind) {
 			return roster.NewRetire(roster.RetireBody{Circle: body.Circle, Box: body.Box, Rev: body.Rev, Time: at}, boxKey(3))
 		},
 	}[kind]()
-	w.do(directory.Command{Roster: &directory.RosterChange{Change: change}})
+	w.do(circlestate.Command{Roster: &circlestate.RosterChange{Change: change}})
 }
 
-func (w *world) look(fn func(directory.View)) { fn(w.machine.View(w.state)) }
+func (w *world) look(fn func(circlestate.View)) { fn(w.machine.View(w.state)) }
 
 // Directory implements Directory.
-func (w *world) Directory(fn func(directory.View) error) error {
+func (w *world) Directory(fn func(circlestate.View) error) error {
 	if w.damaged {
 		return errors.New("the file cannot be read")
 	}
@@ -152,8 +152,8 @@ func (w *world) at(n int) *Accounts {
 	return a
 }
 
-func (w *world) account(name string) (person directory.Account) {
-	w.look(func(v directory.View) { person, _ = v.AccountByName(name) })
+func (w *world) account(name string) (person circlestate.Account) {
+	w.look(func(v circlestate.View) { person, _ = v.AccountByName(name) })
 	return person
 }
 

@@ -47,7 +47,7 @@ func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
 		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
 		"GET /ocs/v2.php/core/getapppassword")
-	for _, pattern := range []string{"../*.go", "../api/*.go", "../passkey/*.go"} {
+	for _, pattern := range []string{"../*.go", "../frontend/api/*.go", "../frontend/web/passkey/*.go"} {
 		files, _ := filepath.Glob(pattern) // the patterns are valid
 		for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 			source, err := os.ReadFile(name)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/mail"
-	"redhen/appliance/words"
+	"redhen/appliance/health/mail"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )
 
@@ -75,7 +75,7 @@ func newCalled(t *testing.T, keepers ...string) *called {
 		}
 		ctx := t.Context()
 		if login == "bert" {
-			ctx = words.With(ctx, words.Named("de"))
+			ctx = i18n.With(ctx, i18n.Named("de"))
 		}
 		if err != nil || oak.Alarm().SetAddress(ctx, acc.ID, login+"@example.org") != nil {
 			t.Fatalf("%s: %v", login, err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/space"
+	"redhen/appliance/files/space"
 )
 
 // Of two houses one goes dark, whichever it is, while somebody uploads at the other. Nobody

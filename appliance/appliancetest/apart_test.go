@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // inTwo runs a test in simulated time with two houses that are a circle, both of which

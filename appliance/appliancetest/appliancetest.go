@@ -29,9 +29,9 @@ import (
 	"time"
 
 	"redhen/appliance"
-	"redhen/appliance/alarm"
+	"redhen/appliance/health/alert"
 	"redhen/provision/ident"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -42,7 +42,7 @@ type Config struct {
 	PromoteAfter time.Duration  // see raftnode.Config; 0: 5 seconds
 	NoticeHour   time.Duration  // see raftnode.Config
 	Pages        bool           // the boxes have theirs, for a Browser
-	Mail         alarm.Send     // takes the letters of all boxes; needed where a circle has a mail server
+	Mail         alert.Send     // takes the letters of all boxes; needed where a circle has a mail server
 	AlarmHour    time.Duration  // see alarm.Config
 
 	Equip func(*Box, *appliance.Config) // changes more at each start; nil: nothing

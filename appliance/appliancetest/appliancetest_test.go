@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // random returns n bytes that follow from the seed.

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/status"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/health/status"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/seed"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // BoxWithCard starts a fresh box on a spot, from a card with settings.
@@ -45,7 +45,7 @@ func (b *Box) ReadCard(name string) []byte {
 // Told are the newest lines of the diary at this box.
 func (b *Box) Told() (lines []status.Line) {
 	b.w.T.Helper()
-	err := b.Node().Directory(func(v directory.View) error {
+	err := b.Node().Directory(func(v circlestate.View) error {
 		for _, e := range v.Diary(100) {
 			if line, ok := status.Tell(nil, e, time.Now()); ok {
 				lines = append(lines, line)

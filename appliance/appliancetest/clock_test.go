@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/health/status"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // wayTo is how the report of a box explains the way to a house.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/appliancetest/harm"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/appliancetest/corrupt"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
 
@@ -28,13 +28,13 @@ const marked = "zenobia"
 func TestTheTableOfDamage(t *testing.T) {
 	design, err := os.ReadFile("../../raftnode/DESIGN.md")
 	must(t, err)
-	rows, err := harm.Table(string(design))
+	rows, err := corrupt.Table(string(design))
 	must(t, err)
 	one, three := makeCards(t, 1), makeCards(t, 3)
 	for i, row := range rows {
 		for _, c := range cellsOf(row, i) {
 			t.Run(fmt.Sprintf("%s/%s/%s", c.subject.Name, c.harm, c.company), func(t *testing.T) {
-				if c.cards = three; c.company == harm.Alone {
+				if c.cards = three; c.company == corrupt.Alone {
 					c.cards = one
 				}
 				synctest.Test(t, c.walk)
@@ -78,12 +78,12 @@ func makeCards(t *testing.T, boxes int) *cards {
 		oak.AddAccount(marked)
 		w.Until("the level has risen", 10*time.Minute, func() bool { return oak.Node().Level() > 1 })
 		c.day(w, 1)
-		must(t, harm.Copy(c.yesterday(), oak.Dir))
+		must(t, corrupt.Copy(c.yesterday(), oak.Dir))
 		oak.Start()
 		c.day(w, 2)
 		for _, b := range w.Boxes() {
 			b.Stop()
-			must(t, harm.Copy(filepath.Join(c.dir, b.Name), b.Dir))
+			must(t, corrupt.Copy(filepath.Join(c.dir, b.Name), b.Dir))
 		}
 		c.until = time.Now()
 	})
@@ -117,22 +117,22 @@ func (c *cards) day(w *appliancetest.World, day byte) {
 // cell is one thing to try.
 type cell struct {
 	*cards
-	row     harm.Row
-	subject harm.Subject
-	harm    harm.Harm
-	company harm.Company
+	row     corrupt.Row
+	subject corrupt.Subject
+	harm    corrupt.Harm
+	company corrupt.Company
 }
 
 // cellsOf returns what is tried of the nth row.
-func cellsOf(row harm.Row, n int) (list []cell) {
-	subjects := []harm.Subject{row.Together()}
+func cellsOf(row corrupt.Row, n int) (list []cell) {
+	subjects := []corrupt.Subject{row.Together()}
 	if testtier.Night {
 		subjects = row.Subjects
 	}
 	for _, s := range subjects {
 		for _, h := range row.Harms {
-			for _, company := range harm.Companies() {
-				if row.Cells[company].Works != harm.NoFile {
+			for _, company := range corrupt.Companies() {
+				if row.Cells[company].Works != corrupt.NoFile {
 					list = append(list, cell{row: row, subject: s, harm: h, company: company})
 				}
 			}
@@ -148,24 +148,24 @@ func (c cell) walk(t *testing.T) {
 	time.Sleep(time.Until(c.until) + time.Minute) // simulated
 	w := c.world(t)
 	for _, b := range w.Boxes() {
-		must(t, harm.Copy(b.Dir, filepath.Join(c.dir, b.Name)))
+		must(t, corrupt.Copy(b.Dir, filepath.Join(c.dir, b.Name)))
 	}
 	oak, friends := w.Boxes()[0], w.Boxes()[1:]
-	changed, err := harm.Card{Dir: oak.Dir, Yesterday: c.yesterday(), Mark: marked}.Suffer(c.harm, c.subject.Kinds)
+	changed, err := corrupt.Card{Dir: oak.Dir, Yesterday: c.yesterday(), Mark: marked}.Suffer(c.harm, c.subject.Kinds)
 	if must(t, err); !changed {
 		t.Skip("that leaves the file as it is")
 	}
-	if c.company == harm.There {
+	if c.company == corrupt.There {
 		startAll(friends)
 	}
 	oak.Start()
 	mustNotBeNew(t, oak)
 	time.Sleep(20 * time.Second)
 	want := c.atOnce(t, oak)
-	if c.company == harm.Away {
+	if c.company == corrupt.Away {
 		startAll(friends)
 	}
-	if c.company != harm.Alone && !c.row.Keeper {
+	if c.company != corrupt.Alone && !c.row.Keeper {
 		mustHeal(t, w, want)
 	}
 }
@@ -193,7 +193,7 @@ func (c cell) atOnce(t *testing.T, b *appliancetest.Box) map[string][]byte {
 	defer cancel()
 	after := random(9, 70_000)
 	_, unwritten := b.TryWrite(ctx, marked, "/after", after)
-	if got, want := harm.Seen(read, len(files), unwritten == nil), c.row.Cells[c.company].Works; !want.Allows(got) {
+	if got, want := corrupt.Seen(read, len(files), unwritten == nil), c.row.Cells[c.company].Works; !want.Allows(got) {
 		t.Errorf("works: %s; the table has %s\nreading: %v\nwriting: %v", got, want, unread, unwritten)
 	}
 	c.mustSay(t, b)

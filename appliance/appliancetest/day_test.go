@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
 

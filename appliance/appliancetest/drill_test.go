@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/drill"
+	"redhen/appliance/circle/drill"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // heard reports whether a box hears another.
@@ -81,9 +81,9 @@ func TestAHousePlaysDead(t *testing.T) {
 	})
 }
 
-func told(t *testing.T, b *appliancetest.Box, what string) (rows []directory.Entry) {
-	err := b.Node().Directory(func(v directory.View) error {
-		for _, e := range v.Diary(directory.MaxDiary) {
+func told(t *testing.T, b *appliancetest.Box, what string) (rows []circlestate.Entry) {
+	err := b.Node().Directory(func(v circlestate.View) error {
+		for _, e := range v.Diary(circlestate.MaxDiary) {
 			if e.What == what {
 				rows = append(rows, e)
 			}

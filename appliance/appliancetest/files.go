@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/space"
+	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Files is the own space of an account, as this box shows it. Logging in is part of it.
@@ -117,7 +117,7 @@ func (b *Box) Shows(login, path string, want []byte, max time.Duration) time.Dur
 
 // Shards returns the circle shard and the spaces, as this box knows them.
 func (b *Box) Shards() (list []ident.ShardID) {
-	err := b.Node().Directory(func(v directory.View) error {
+	err := b.Node().Directory(func(v circlestate.View) error {
 		for shard := range v.Placements() {
 			list = append(list, shard)
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // A house burns. Its people, and those who only had an account, log in elsewhere

@@ -11,8 +11,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/appliance/firstboot"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/system/firstboot"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/seed"
 )
 

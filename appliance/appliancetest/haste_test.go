@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/space"
+	"redhen/appliance/files/space"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 )
 
 func must(t testing.TB, err error) {

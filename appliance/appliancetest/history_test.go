@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/restore"
-	"redhen/raftnode/directory"
+	"redhen/appliance/system/restore"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func robinsPassword() string { return basicAuth("robin", appliancetest.Password("robin")) }
@@ -131,8 +131,8 @@ func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
 	inVillage(t, []string{"anna"}, func(v village, boxes []*appliancetest.Box) {
 		t, box := v.t, boxes[0]
-		must(t, box.Circle().AddPasskey(t.Context(), directory.AddPasskey{
-			Account: accountIDAt(t, box, "robin"), Passkey: directory.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
+		must(t, box.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{
+			Account: accountIDAt(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
 		}))
 		robin := v.logsIn(box, "robin")
 		robin.opens("/me").says("passkey")

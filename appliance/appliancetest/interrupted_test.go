@@ -13,8 +13,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/appliance/marriage"
-	"redhen/appliance/status"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/health/status"
 )
 
 // A box is off while its keeper signs a split elsewhere, so it only hears of the split afterwards.
@@ -79,11 +79,11 @@ func TestMerge_IsCalledOffWhenTheApplicantBurns(t *testing.T) {
 		for _, keeper := range []string{"carl", "dora"} {
 			must(t, mill.Marriage().Agree(t.Context(), oak.Circle().Roster().Circle(), keeper, appliancetest.Password(keeper)))
 		}
-		for mill.Marriage().Standing().Stage != marriage.Moving {
+		for mill.Marriage().Standing().Stage != circlemerge.Moving {
 			time.Sleep(5 * time.Millisecond)
 		}
 		mill.Burn()
-		w.Until("the merge is called off", 2*time.Minute, func() bool { return hill.Marriage().Standing().Stage == marriage.Off })
+		w.Until("the merge is called off", 2*time.Minute, func() bool { return hill.Marriage().Standing().Stage == circlemerge.Off })
 		visits(w, hill, "carl").Opens("/circle/joining").Says("went offline, so the circles were not joined")
 		hill.AddAccount("late")
 	})

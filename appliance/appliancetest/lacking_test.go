@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/stuck"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/health/degraded"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
 )
 
@@ -31,7 +31,7 @@ func losesAndHeals(w *appliancetest.World, b *appliancetest.Box, names ...string
 	b.Start()
 	b.Spot.Cut(true)
 	time.Sleep(10 * time.Second) // simulated
-	if a := b.About(); a.Stuck.Code != stuck.Records || a.ClaimCode != "" || a.ID != id {
+	if a := b.About(); a.Stuck.Code != degraded.Records || a.ClaimCode != "" || a.ID != id {
 		t.Errorf("without %q: %+v", names, a)
 	}
 	away := w.Boxes()[2:] // one friend is enough to let people in

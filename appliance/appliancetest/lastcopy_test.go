@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
-	"redhen/provision/p2ptest"
-	"redhen/raftnode/directory"
+	"redhen/appliance/health/status"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // noticeDay is how long a day of a notice takes in these tests.
@@ -230,10 +230,10 @@ func (h hosts) share(at *appliancetest.Box, title string) {
 	must(h.T, err)
 	mia, err := at.Circle().Account("mia")
 	must(h.T, err)
-	s := directory.Space{ID: 700, Name: directory.AlbumName(700), Title: title, Owner: zoe.ID, Members: []directory.Member{{Account: mia.ID, May: directory.Look}}}
+	s := circlestate.Space{ID: 700, Name: circlestate.AlbumName(700), Title: title, Owner: zoe.ID, Members: []circlestate.Member{{Account: mia.ID, May: circlestate.Look}}}
 	first, err := at.Node().First(s.ID, s.Owner, 0)
 	must(h.T, err)
-	_, err = at.Node().Command(h.T.Context(), directory.Command{CreateSpace: &directory.NewSpace{Space: s, Replicas: first}})
+	_, err = at.Node().Command(h.T.Context(), circlestate.Command{CreateSpace: &circlestate.NewSpace{Space: s, Replicas: first}})
 	must(h.T, err)
 }
 

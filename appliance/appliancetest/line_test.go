@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/space"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/files/space"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 var lineMiB = flag.Int("line-mib", 24, "how much crosses the lines in the tests of large files")

@@ -11,7 +11,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
 )
 
@@ -48,7 +48,7 @@ func TestALogoutApartReachesEveryBox(t *testing.T) {
 		}
 		c.oak.Stop()
 		file := filepath.Join(c.oak.Dir, statedir.Logouts)
-		if err := onefile.Drop(file); err != nil {
+		if err := atomicfile.Drop(file); err != nil {
 			t.Fatal(err)
 		}
 		c.oak.Start()

@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/space"
-	"redhen/appliance/status"
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/scrub"
+	"redhen/raftnode/maintenance/scrub"
 )
 
 // lone is the only box of its circle. Ada has a photo there, of one chunk.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/marriage"
+	"redhen/appliance/circle/circlemerge"
 )
 
 // A circle of three houses comes. Each keeper rules their own box; one box is switched off through all of it, and is
@@ -73,7 +73,7 @@ func TestClosedRecordsAreOpenedAgain(t *testing.T) {
 		oak := ownCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.Spot())
 		mill := ownCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.Spot())
 		proposes(w, mill, oak, oak.Invite(), "yes")
-		for mill.Marriage().Standing().Stage != marriage.Moving {
+		for mill.Marriage().Standing().Stage != circlemerge.Moving {
 			time.Sleep(5 * time.Millisecond)
 		}
 		oak.Burn()

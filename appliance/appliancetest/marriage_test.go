@@ -18,10 +18,10 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/appliance/marriage"
+	"redhen/appliance/circle/circlemerge"
 	"redhen/provision/ident"
-	"redhen/provision/p2ptest"
-	"redhen/raftnode/directory"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func inTwoCircles(t *testing.T, story func(t *testing.T, w *appliancetest.World)) {
@@ -156,7 +156,7 @@ func TestTwoFriendsMarryTheirCircles(t *testing.T) {
 			t.Fatal(err)
 		}
 		device, phone := account.NewDevice("robin", "phone")
-		if _, err := mill.Node().Command(t.Context(), directory.Command{AddDevice: &directory.AddDevice{Account: robin.ID, Device: device}}); err != nil {
+		if _, err := mill.Node().Command(t.Context(), circlestate.Command{AddDevice: &circlestate.AddDevice{Account: robin.ID, Device: device}}); err != nil {
 			t.Fatal(err)
 		}
 		photo := random(1, 300_000)
@@ -171,7 +171,7 @@ func TestTwoFriendsMarryTheirCircles(t *testing.T) {
 		bert.Posts("/circle/join", "ticket", invite).Says("Ducks joins Hens", "which is called Hens", "Robin Duck will log in as robin2",
 			"The house Home will be called Home 2", "In their circle that is The person ada")
 		bert.Posts("/circle/join/ask", "ticket", invite, "password", "not his password").Says("Ducks joins Hens")
-		if len(oak.Marriage().Suitors()) > 0 || mill.Marriage().Standing().Stage != marriage.Single {
+		if len(oak.Marriage().Suitors()) > 0 || mill.Marriage().Standing().Stage != circlemerge.Single {
 			t.Fatal("somebody is asked without a keeper's word")
 		}
 		proposes(w, mill, oak, invite, "no")
@@ -218,7 +218,7 @@ func TestAMarriageOutlastsPowerCuts(t *testing.T) {
 		oak := ownCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.Spot())
 		mill := ownCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.Spot())
 		proposes(w, mill, oak, oak.Invite(), "yes")
-		for mill.Marriage().Standing().Stage != marriage.Moving {
+		for mill.Marriage().Standing().Stage != circlemerge.Moving {
 			time.Sleep(5 * time.Millisecond)
 		}
 		oak.Crash()
@@ -228,7 +228,7 @@ func TestAMarriageOutlastsPowerCuts(t *testing.T) {
 		ctx, end := context.WithTimeout(t.Context(), time.Minute)
 		defer end()
 		_, err := mill.Circle().AddAccount(ctx, accountIDAt(t, mill, "bert"), appliancetest.PersonOf("late"))
-		if no, ok := errors.AsType[*circle.RefusedError](err); !ok || no.Code != directory.Moving {
+		if no, ok := errors.AsType[*circle.RefusedError](err); !ok || no.Code != circlestate.Moving {
 			t.Errorf("an account while the records are closed: %v", err)
 		}
 		visits(w, mill, "bert").Posts("/circle/joining/no").Says("It is too late for that", "Ducks is joining Hens")

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/album"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/album"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const zoesRoot = "/remote.php/dav/files/zoe"
@@ -84,12 +84,12 @@ func TestAlbumsInTheApps(t *testing.T) {
 		c.Until("there can be albums", time.Minute, func() bool { return c.oak.Albums().Ready() == nil })
 		jar, _ := cookiejar.New(nil) // never fails
 		app, ada, zoe := zoesApp{t, jar}, idOfLogin(t, c.oak, "ada"), idOfLogin(t, c.oak, "zoe")
-		wedding, err := c.oak.Albums().Make(t.Context(), ada, album.Wish{Title: "Wedding", People: []directory.Member{{Account: zoe, May: directory.Add}}})
+		wedding, err := c.oak.Albums().Make(t.Context(), ada, album.Wish{Title: "Wedding", People: []circlestate.Member{{Account: zoe, May: circlestate.Add}}})
 		must(t, err)
 		app.usesAnAlbum(c)
 
 		before := app.list(c.mill, "/")
-		must(t, c.oak.Albums().Allow(t.Context(), ada, wedding.Name, directory.Member{Account: zoe, May: directory.Look}))
+		must(t, c.oak.Albums().Allow(t.Context(), ada, wedding.Name, circlestate.Member{Account: zoe, May: circlestate.Look}))
 		if now := app.list(c.mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
 			t.Errorf("with a smaller right: %v, before %v", now, before)
 		}
@@ -136,13 +136,13 @@ func (a zoesApp) usesAnAlbum(c houses) {
 
 // missesNoAlbum has an album at one house alone, which goes away, and comes back without having heard of a third one.
 func (a zoesApp) missesNoAlbum(c houses, ada, zoe ident.AccountID) {
-	t, people := a.t, []directory.Member{{Account: zoe, May: directory.Look}}
+	t, people := a.t, []circlestate.Member{{Account: zoe, May: circlestate.Look}}
 	const id = ident.ShardID(0x7777)
 	carl := idOfLogin(t, c.oak, "carl")
 	first, err := c.oak.Node().First(id, carl, 1)
 	must(t, err)
-	far := directory.Space{ID: id, Name: directory.AlbumName(id), Title: "Far", Owner: carl, Copies: 1, Members: people}
-	_, err = c.oak.Node().Command(t.Context(), directory.Command{CreateSpace: &directory.NewSpace{Space: far, Replicas: first}})
+	far := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: "Far", Owner: carl, Copies: 1, Members: people}
+	_, err = c.oak.Node().Command(t.Context(), circlestate.Command{CreateSpace: &circlestate.NewSpace{Space: far, Replicas: first}})
 	must(t, err)
 	a.list(c.oak, "/Far (carl)")
 

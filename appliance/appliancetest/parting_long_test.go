@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // startsAgain waits until a box has ended to move into another circle, and starts it, as its program does.
@@ -60,7 +60,7 @@ func TestFourHousesGoSeparateWays(t *testing.T) {
 		here.signs("/me/side", "robin", "stay", "2").says("You stay with Mill Lane and Oak Lane.")
 		v.awaits(there, "/", "In 30 days your account and your files are removed on this side.")
 		there.posts("/me/side", "stay", "1").says("You stay on both sides.")
-		v.Until("the other side hears of it", time.Minute, func() bool { return sideOf(t, mill, "robin").Stay == directory.OnBoth })
+		v.Until("the other side hears of it", time.Minute, func() bool { return sideOf(t, mill, "robin").Stay == circlestate.OnBoth })
 
 		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.Home().Returns()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
 			t.Error("the two sides find together")
@@ -71,8 +71,8 @@ func TestFourHousesGoSeparateWays(t *testing.T) {
 	})
 }
 
-func sideOf(t *testing.T, b *appliancetest.Box, login string) (s directory.Side) {
-	err := b.Node().Directory(func(v directory.View) error {
+func sideOf(t *testing.T, b *appliancetest.Box, login string) (s circlestate.Side) {
+	err := b.Node().Directory(func(v circlestate.View) error {
 		a, _ := v.AccountByName(login)
 		s, _ = v.Side(a.ID)
 		return nil

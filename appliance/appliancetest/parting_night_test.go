@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 )
 
 // Of two houses one lets the other go. Files that only one has are copied first; the other box begins anew.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // village is a circle with pages, in which robin keeps no box.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/photos"
-	"redhen/appliance/photos/phototest"
-	"redhen/appliance/space"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/phototest"
 )
 
 // grid returns how many of zoe's photos have a print at a box, and how long it takes to get them all.

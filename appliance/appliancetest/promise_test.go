@@ -15,15 +15,15 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/dav"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func idOfLogin(t *testing.T, b *appliancetest.Box, login string) (id ident.AccountID) {
 	t.Helper()
-	err := b.Node().Directory(func(v directory.View) error {
+	err := b.Node().Directory(func(v circlestate.View) error {
 		a, _ := v.AccountByName(login)
 		id = a.ID
 		return nil
@@ -37,7 +37,7 @@ func idOfLogin(t *testing.T, b *appliancetest.Box, login string) (id ident.Accou
 // diaryFor is the diary as somebody reads it.
 func diaryFor(t *testing.T, b *appliancetest.Box, login string) string {
 	t.Helper()
-	lines, err := b.Watch().DiaryFor(idOfLogin(t, b, login), words.English(), 100)
+	lines, err := b.Watch().DiaryFor(idOfLogin(t, b, login), i18n.English(), 100)
 	if err != nil {
 		t.Fatal(err)
 	}

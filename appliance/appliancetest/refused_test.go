@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
 	"redhen/provision/ticket"
 	"redhen/provision/wire"

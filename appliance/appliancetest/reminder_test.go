@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
-	"redhen/provision/p2ptest"
+	"redhen/appliance/health/status"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // The copy that people make most: right after setting up.

@@ -13,7 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func retire(t *testing.T, b *appliancetest.Box) error {
@@ -24,7 +24,7 @@ func retire(t *testing.T, b *appliancetest.Box) error {
 
 // member reports whether a box is in the circle, as another one knows it.
 func member(t *testing.T, at *appliancetest.Box, id ident.BoxID) (is bool) {
-	err := at.Node().Directory(func(v directory.View) error {
+	err := at.Node().Directory(func(v circlestate.View) error {
 		is = v.Roster().Active(id)
 		return nil
 	})

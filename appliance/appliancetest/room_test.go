@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // photoBytes is the size of a file in these tests.
@@ -92,7 +92,7 @@ func TestMyRoomIsMine(t *testing.T) {
 		addPhotos(oak, "zoe", 0, 3)
 		before, _ := hill.Circle().BoxWishes()
 		before.Given = 2 * photoBytes // as the first release noted it
-		if _, err := hill.Node().Command(w.T.Context(), directory.Command{SetBox: &directory.SetBox{Settings: before}}); err != nil {
+		if _, err := hill.Node().Command(w.T.Context(), circlestate.Command{SetBox: &circlestate.SetBox{Settings: before}}); err != nil {
 			w.T.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)

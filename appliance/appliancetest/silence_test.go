@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // farHouses returns three at a round trip of 100 ms, with everything everywhere.

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // State is what a box has at one moment, to be compared with another moment.
@@ -27,7 +27,7 @@ func (b *Box) State() State {
 	b.w.T.Helper()
 	synctest.Wait() // no file is half-written
 	s := State{Files: map[string]string{}}
-	_ = b.Node().Directory(func(v directory.View) error { // without a circle there is none
+	_ = b.Node().Directory(func(v circlestate.View) error { // without a circle there is none
 		s.Directory = describe(v)
 		return nil
 	})
@@ -55,7 +55,7 @@ func digest(path string) (string, error) {
 	return fmt.Sprintf("%d %x", n, sum.Sum32()), err
 }
 
-func describe(v directory.View) (lines []string) {
+func describe(v circlestate.View) (lines []string) {
 	add := func(what string, thing any) { lines = append(lines, fmt.Sprintf("%s %+v", what, thing)) }
 	add("roster", v.Roster().Head())
 	for _, a := range v.Accounts() {

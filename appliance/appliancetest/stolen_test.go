@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/vault"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // keyOf reads the key on the disk of a box, as a thief does.
@@ -59,7 +59,7 @@ func vaultOf(t *testing.T, b *appliancetest.Box) *vault.Vault {
 // keysOfSecrets names the keys with which secrets are sealed, as a box knows them.
 func keysOfSecrets(t *testing.T, b *appliancetest.Box) (names []string) {
 	t.Helper()
-	err := b.Node().Directory(func(v directory.View) error {
+	err := b.Node().Directory(func(v circlestate.View) error {
 		names = v.SealedNames("ring/secret")
 		return nil
 	})

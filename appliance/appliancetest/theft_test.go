@@ -12,7 +12,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // A thief uses a box before anybody misses it. Once it is marked as stolen, its app passwords and
@@ -20,7 +20,7 @@ import (
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 	inVillage(t, []string{"anna", "bela", "cleo"}, func(v village, boxes []*appliancetest.Box) {
 		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
-		v.Until("level 3", time.Minute, func() bool { return elm.Node().Level() >= directory.OriginLevel })
+		v.Until("level 3", time.Minute, func() bool { return elm.Node().Level() >= circlestate.OriginLevel })
 		appPassword := func(at *appliancetest.Box, name string) string {
 			_, password, err := at.Circle().AddDevice(ctx, "robin", name)
 			must(t, err)

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/status"
-	"redhen/appliance/words"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )
@@ -63,7 +63,7 @@ func TestWhatWasAnsweredIsThereOrNamed(t *testing.T) {
 			}
 		}
 		for _, own := range []bool{true, false} {
-			said := status.Unsent(words.English(), oak.Node().Damaged(), func(ident.ShardID) bool { return own })
+			said := status.Unsent(i18n.English(), oak.Node().Damaged(), func(ident.ShardID) bool { return own })
 			if !strings.Contains(said, "At least one change") || strings.Contains(said, "last.txt") != own {
 				t.Errorf("to the owner (%v): %s", own, said)
 			}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/space"
+	"redhen/appliance/files/space"
 )
 
 // slowly gives bytes at a rate, as a person's own slow line does.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrConfirm says that the name that was typed is not that of the house.
@@ -30,7 +30,7 @@ func (c *Circle) Lost(box string, stolen bool) (l Lost, err error) {
 	if err != nil {
 		return l, err
 	}
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		l.Box, _ = v.Roster().Box(body.Box)
 		h, _ := v.Roster().House(l.Box.House)
 		l.House, l.Needs = h.Name, v.Roster().NeedsSignatures(body)

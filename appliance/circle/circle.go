@@ -15,12 +15,12 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
-	"redhen/provision/letters"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
+	"redhen/provision/text/translit"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Errors that the doors turn into sentences.
@@ -38,20 +38,20 @@ var (
 )
 
 // RefusedError is a decision that the circle did not take; Code says why.
-type RefusedError struct{ Code directory.Code }
+type RefusedError struct{ Code circlestate.Code }
 
 // Error names the code.
 func (e *RefusedError) Error() string { return "the circle refused: " + string(e.Code) }
 
 // Node is what circle needs of the box's node; *raftnode.Node is one.
 type Node interface {
-	Directory(fn func(directory.View) error) error
-	Command(ctx context.Context, c directory.Command) (directory.Outcome, error)
-	Found(ctx context.Context, f directory.Found) error
+	Directory(fn func(circlestate.View) error) error
+	Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+	Found(ctx context.Context, f circlestate.Found) error
 	Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
 	First(space ident.ShardID, owner ident.AccountID, copies int) ([]Replica, error)
 	News() <-chan struct{}
-	TakeOver(ctx context.Context, lost []ident.BoxID, sign func(directory.View) (roster.Change, error)) error
+	TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
 	Apart() bool
 	Barrier(ctx context.Context) error
 }
@@ -149,8 +149,8 @@ func (c *Circle) Found(ctx context.Context, name string, place Place, keeper Per
 	if err := roster.Check(change); err != nil {
 		return err // before anything is kept
 	}
-	space := directory.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: now}
-	if err := c.cfg.Node.Found(ctx, directory.Found{Change: change, Account: acc, Space: &space}); err != nil {
+	space := circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: now}
+	if err := c.cfg.Node.Found(ctx, circlestate.Found{Change: change, Account: acc, Space: &space}); err != nil {
 		return err
 	}
 	c.log.Info("circle founded", "box", c.cfg.Key.BoxID().Short())
@@ -169,7 +169,7 @@ func (c *Circle) taken() bool {
 // Claimed reports whether the records here say that this box is in a circle. Where they do not, it may
 // still be no new one: see Lacks.
 func (c *Circle) Claimed() bool {
-	return c.cfg.Node.Directory(func(v directory.View) error {
+	return c.cfg.Node.Directory(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -181,9 +181,9 @@ func (c *Circle) Claimed() bool {
 const decideFor = 10 * time.Second
 
 // command has the circle decide what somebody waits for, and turns a refusal into an error.
-func (c *Circle) command(ctx context.Context, cmd directory.Command) (directory.Outcome, error) {
+func (c *Circle) command(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	if err := c.together(ctx); err != nil {
-		return directory.Outcome{}, err
+		return circlestate.Outcome{}, err
 	}
 	ctx, end := context.WithTimeout(ctx, decideFor)
 	defer end()
@@ -210,17 +210,17 @@ func (c *Circle) together(ctx context.Context) error {
 }
 
 // decide is command for as long as ctx allows.
-func (c *Circle) decide(ctx context.Context, cmd directory.Command) (directory.Outcome, error) {
+func (c *Circle) decide(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	out, err := c.cfg.Node.Command(ctx, cmd)
-	if err == nil && out.Code != directory.Done && out.Code != directory.Waiting {
+	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.Waiting {
 		err = &RefusedError{out.Code}
 	}
 	return out, err
 }
 
 // look reads the directory.
-func (c *Circle) look(fn func(directory.View) error) error {
-	err := c.cfg.Node.Directory(func(v directory.View) error {
+func (c *Circle) look(fn func(circlestate.View) error) error {
+	err := c.cfg.Node.Directory(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -235,7 +235,7 @@ func (c *Circle) look(fn func(directory.View) error) error {
 // Box finds an active or former box by its name, its ID, or the name of its house
 // when that has only one.
 func (c *Circle) Box(name string) (found roster.Box, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		found, err = findBox(v.Roster(), name)
 		return err
 	})
@@ -273,7 +273,7 @@ func alikeBox(r *roster.State, name string) (found roster.Box, ok bool) {
 	n := 0
 	for _, b := range r.Members() {
 		h, _ := r.House(b.House)
-		if letters.Same(name, b.Name) || len(h.Boxes) == 1 && letters.Same(name, h.Name) {
+		if translit.Same(name, b.Name) || len(h.Boxes) == 1 && translit.Same(name, h.Name) {
 			found, n = b, n+1
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/account"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // AddDevice draws a password for one program or machine of an account. It is
@@ -17,7 +17,7 @@ func (c *Circle) AddDevice(ctx context.Context, login, label string) (id, passwo
 	}
 	d, password := account.NewDevice(acc.Name, label)
 	d.Created = c.cfg.Now().UnixMilli()
-	_, err = c.command(ctx, directory.Command{AddDevice: &directory.AddDevice{Account: acc.ID, Device: d}})
+	_, err = c.command(ctx, circlestate.Command{AddDevice: &circlestate.AddDevice{Account: acc.ID, Device: d}})
 	return d.ID, password, err
 }
 
@@ -27,7 +27,7 @@ func (c *Circle) RemoveDevice(ctx context.Context, login, id string) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.command(ctx, directory.Command{RemoveDevice: &directory.RemoveDevice{Account: acc.ID, Device: id}})
+	_, err = c.command(ctx, circlestate.Command{RemoveDevice: &circlestate.RemoveDevice{Account: acc.ID, Device: id}})
 	return err
 }
 
@@ -40,8 +40,8 @@ func (c *Circle) LetAppIn(ctx context.Context, login, userAgent string) (passwor
 		return "", err
 	}
 	name := account.AppName(userAgent)
-	oldest := slices.IndexFunc(acc.Devices, func(d directory.Device) bool { return d.Name == name })
-	if oldest >= 0 && len(acc.Devices) >= directory.MaxDevices {
+	oldest := slices.IndexFunc(acc.Devices, func(d circlestate.Device) bool { return d.Name == name })
+	if oldest >= 0 && len(acc.Devices) >= circlestate.MaxDevices {
 		if err := c.RemoveDevice(ctx, acc.Name, acc.Devices[oldest].ID); err != nil {
 			return "", err
 		}
@@ -60,7 +60,7 @@ func (c *Circle) EndDevice(ctx context.Context, login, password string) error {
 	}
 	d, ok := account.DeviceWith(acc.Devices, password)
 	if !ok {
-		return &RefusedError{directory.Missing}
+		return &RefusedError{circlestate.Missing}
 	}
 	return c.RemoveDevice(ctx, acc.Name, d.ID)
 }
@@ -68,10 +68,10 @@ func (c *Circle) EndDevice(ctx context.Context, login, password string) error {
 // Answered reports whether somebody has said yes to an app already, and whether it is, and
 // still is, a device of this account.
 func (c *Circle) Answered(login string, k account.Knock) (answered, mine bool, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		acc, _ := v.AccountByName(login)
 		id := k.Device().ID
-		mine = slices.ContainsFunc(acc.Devices, func(d directory.Device) bool { return d.ID == id })
+		mine = slices.ContainsFunc(acc.Devices, func(d circlestate.Device) bool { return d.ID == id })
 		_, answered = v.Outcome(k.ID())
 		return nil
 	})
@@ -89,10 +89,10 @@ func (c *Circle) Answer(ctx context.Context, login string, k account.Knock, inst
 	if answered, err := c.answeredBefore(acc.Name, k); answered || err != nil {
 		return err
 	}
-	replaces := slices.ContainsFunc(acc.Devices, func(d directory.Device) bool { return d.ID == instead })
-	if len(acc.Devices) >= directory.MaxDevices {
+	replaces := slices.ContainsFunc(acc.Devices, func(d circlestate.Device) bool { return d.ID == instead })
+	if len(acc.Devices) >= circlestate.MaxDevices {
 		if !replaces {
-			return &RefusedError{directory.Full} // unasked: a refusal would use the link up
+			return &RefusedError{circlestate.Full} // unasked: a refusal would use the link up
 		}
 		if err := c.RemoveDevice(ctx, acc.Name, instead); err != nil {
 			return err
@@ -100,7 +100,7 @@ func (c *Circle) Answer(ctx context.Context, login string, k account.Knock, inst
 		replaces = false
 	}
 	// Invariant: a link counts once in the whole circle, which decides a command of one ID once.
-	if _, err := c.command(ctx, directory.Command{ID: k.ID(), AddDevice: &directory.AddDevice{Account: acc.ID, Device: k.Device()}}); err != nil {
+	if _, err := c.command(ctx, circlestate.Command{ID: k.ID(), AddDevice: &circlestate.AddDevice{Account: acc.ID, Device: k.Device()}}); err != nil {
 		return err
 	}
 	if _, err := c.answeredBefore(acc.Name, k); err != nil || !replaces {

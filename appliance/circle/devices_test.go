@@ -3,7 +3,7 @@ package circle
 import (
 	"testing"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // opens reports whether a password is one of anna's.
@@ -15,17 +15,17 @@ func (w *world) opens(password string) bool {
 func TestAnAppThrowsOutItsLikeOnlyWhereThereIsNoRoom(t *testing.T) {
 	w := founded(t)
 	var passwords []string
-	for i := range directory.MaxDevices + 1 {
+	for i := range circlestate.MaxDevices + 1 {
 		password, err := w.LetAppIn(t.Context(), "anna", "Pixel 8 (Android)")
 		if err != nil {
 			t.Fatal(err)
 		}
 		passwords = append(passwords, password)
-		if got, want := w.opens(passwords[0]), i < directory.MaxDevices; got != want {
+		if got, want := w.opens(passwords[0]), i < circlestate.MaxDevices; got != want {
 			t.Fatalf("after %d more, the first opens: %t", i, got)
 		}
 	}
-	if !w.opens(passwords[1]) || !w.opens(passwords[directory.MaxDevices]) {
+	if !w.opens(passwords[1]) || !w.opens(passwords[circlestate.MaxDevices]) {
 		t.Error("more than the oldest is gone")
 	}
 	_, err := w.LetAppIn(t.Context(), "anna", "DAVx5")

@@ -7,12 +7,12 @@ import (
 	"fmt"
 
 	"redhen/appliance/account"
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/provision/ticket"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Words is a decision that was not taken, for a person: a code that never changes,
@@ -28,7 +28,7 @@ type Words struct {
 }
 
 // Say returns the words for pages.
-func (s Words) Say(w *words.Words) string {
+func (s Words) Say(w *i18n.Words) string {
 	key := "said." + cmp.Or(s.Key, s.Code)
 	if !w.Has(key) {
 		return s.Sentence
@@ -65,7 +65,7 @@ func Explain(err error) (Words, bool) {
 			return Words{Code: row.code, Sentence: row.what + unchanged + row.do}, true
 		}
 	}
-	if errors.Is(err, directory.ErrMalformed) {
+	if errors.Is(err, circlestate.ErrMalformed) {
 		return Words{Code: "malformed", Sentence: "A name or number in that is too long, or not a possible one." + unchanged + "Look at what you typed, then try again."}, true
 	}
 	if errors.Is(err, raftnode.ErrApart) {
@@ -120,21 +120,21 @@ func table() []row {
 	}
 }
 
-func refusedWords(code directory.Code) Words {
-	what := map[directory.Code][2]string{
-		directory.Invalid:   {"The circle cannot take that: a name or number is outside of its limits.", "Choose another one."},
-		directory.Stranger:  {"This box is not, or no longer, in the circle.", "Ask a friend to invite it again."},
-		directory.NotYours:  {"That is for another box or keeper to decide.", "Ask its keeper."},
-		directory.Refused:   {"The circle does not accept that signature: somebody changed the same thing meanwhile, or the keeper has no say in it.", "Look at redhen houses, then try again."},
-		directory.Changed:   {"Somebody changed that meanwhile.", "Look at it again, then try once more."},
-		directory.Missing:   {"There is no such thing (any more).", "Look at the list again."},
-		directory.Exists:    {"There is one of that name already.", "Choose another name."},
-		directory.NameTaken: {"There is an account or space of that name already.", "Choose another name."},
-		directory.Full:      {"The circle has as many of those as it can have.", "Remove one first."},
-		directory.Votes:     {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
-		directory.Keeps:     {"That account keeps a box of the circle.", "Have the box leave the circle first."},
-		directory.TooOld:    {"The redhen on that box is too old for this circle.", "Have its keeper update it first."},
-		directory.Expired:   {"That invitation is too old, or was used already.", "Ask for a new one."},
+func refusedWords(code circlestate.Code) Words {
+	what := map[circlestate.Code][2]string{
+		circlestate.Invalid:   {"The circle cannot take that: a name or number is outside of its limits.", "Choose another one."},
+		circlestate.Stranger:  {"This box is not, or no longer, in the circle.", "Ask a friend to invite it again."},
+		circlestate.NotYours:  {"That is for another box or keeper to decide.", "Ask its keeper."},
+		circlestate.Refused:   {"The circle does not accept that signature: somebody changed the same thing meanwhile, or the keeper has no say in it.", "Look at redhen houses, then try again."},
+		circlestate.Changed:   {"Somebody changed that meanwhile.", "Look at it again, then try once more."},
+		circlestate.Missing:   {"There is no such thing (any more).", "Look at the list again."},
+		circlestate.Exists:    {"There is one of that name already.", "Choose another name."},
+		circlestate.NameTaken: {"There is an account or space of that name already.", "Choose another name."},
+		circlestate.Full:      {"The circle has as many of those as it can have.", "Remove one first."},
+		circlestate.Votes:     {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
+		circlestate.Keeps:     {"That account keeps a box of the circle.", "Have the box leave the circle first."},
+		circlestate.TooOld:    {"The redhen on that box is too old for this circle.", "Have its keeper update it first."},
+		circlestate.Expired:   {"That invitation is too old, or was used already.", "Ask for a new one."},
 	}
 	w, ok := what[code]
 	key := "refused." + string(code)

@@ -9,22 +9,22 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // A person is told what happened, that nothing was changed, and one thing to do,
 // in words that need no knowledge.
 func TestEveryErrorHasWords(t *testing.T) {
-	errs := []error{raftnode.ErrApart, raftnode.ErrLate, ErrHalfNamed, directory.ErrMalformed, &account.SlowError{Wait: 90 * time.Second}}
+	errs := []error{raftnode.ErrApart, raftnode.ErrLate, ErrHalfNamed, circlestate.ErrMalformed, &account.SlowError{Wait: 90 * time.Second}}
 	for _, row := range table() {
 		errs = append(errs, row.err)
 	}
-	for _, c := range []directory.Code{
-		directory.Invalid, directory.Stranger, directory.NotYours, directory.Refused, directory.Changed, directory.Missing,
-		directory.Exists, directory.NameTaken, directory.Full, directory.Keeps, directory.Votes, directory.Expired, "something-newer",
+	for _, c := range []circlestate.Code{
+		circlestate.Invalid, circlestate.Stranger, circlestate.NotYours, circlestate.Refused, circlestate.Changed, circlestate.Missing,
+		circlestate.Exists, circlestate.NameTaken, circlestate.Full, circlestate.Keeps, circlestate.Votes, circlestate.Expired, "something-newer",
 	} {
 		errs = append(errs, &RefusedError{c})
 	}
@@ -51,7 +51,7 @@ func TestEveryErrorHasWords(t *testing.T) {
 	errs = append(errs, &OtherBoxError{Box: "Mabel", House: "Mill Lane"}, &OtherBoxError{Box: "Mabel", House: "Mill Lane", Ahead: true})
 	for _, err := range errs { // pages say it in a language, and name no commands
 		w, _ := Explain(err)
-		if key := "said." + cmp.Or(w.Key, w.Code); !words.English().Has(key) {
+		if key := "said." + cmp.Or(w.Key, w.Code); !i18n.English().Has(key) {
 			t.Errorf("%v: no text %q", err, key)
 		}
 		if said := w.Say(nil); strings.Contains(said, "redhen") || strings.Contains(said, "{") {

@@ -16,7 +16,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/seed"
 	"redhen/provision/ticket"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrNoGift says that this box was no gift, or has its keeper already.
@@ -45,7 +45,7 @@ func (c *Circle) Gift(g Gift) (Present, error) {
 	if err := account.CheckName(g.Keeper); err != nil {
 		return Present{}, err
 	}
-	if err := c.look(func(v directory.View) error { return checkPlace(v.Roster(), g.Place) }); err != nil {
+	if err := c.look(func(v circlestate.View) error { return checkPlace(v.Roster(), g.Place) }); err != nil {
 		return Present{}, err
 	}
 	t, err := c.Invite(pair.Terms{TTL: pair.GiftTTL, Waived: g.Waived, Gift: g.Place.House})
@@ -162,14 +162,14 @@ func (c *Circle) Receive(ctx context.Context, p Person) error {
 	change := roster.NewKeep(roster.KeepBody{
 		Circle: r.Circle(), Box: me.ID, Rev: me.Rev, Keeper: acc.ID, KeeperKey: key.Public(), Time: c.cfg.Now().UnixMilli(),
 	}, c.cfg.Key, key)
-	_, err = c.command(ctx, directory.Command{Roster: &directory.RosterChange{Change: change}})
+	_, err = c.command(ctx, circlestate.Command{Roster: &circlestate.RosterChange{Change: change}})
 	return err
 }
 
 // newKeeper finds or makes the account of somebody who will keep a box. When it is
 // broken off the account is there, and the same password leads on. The giver made the name
 // up, so it means whomever it lets in.
-func (c *Circle) newKeeper(ctx context.Context, p Person) (acc directory.Account, key ident.Key, err error) {
+func (c *Circle) newKeeper(ctx context.Context, p Person) (acc circlestate.Account, key ident.Key, err error) {
 	if acc, err = c.Account(p.Login); err == nil {
 		if acc, key, err = c.promote(ctx, acc, p.Password); errors.Is(err, account.ErrWrong) {
 			err = &JoinError{Reason: LoginThere, Name: p.Login}
@@ -188,7 +188,7 @@ func (c *Circle) newKeeper(ctx context.Context, p Person) (acc directory.Account
 	if err != nil {
 		return acc, key, err
 	}
-	if _, err = c.command(ctx, directory.Command{PutAccount: &directory.PutAccount{Account: acc, Space: space}}); err != nil {
+	if _, err = c.command(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: space}}); err != nil {
 		return acc, key, err
 	}
 	key, err = c.cfg.Hasher.OpenKeeper(ctx, acc.SealedKey, p.Password)
@@ -197,7 +197,7 @@ func (c *Circle) newKeeper(ctx context.Context, p Person) (acc directory.Account
 
 // promote opens the keeper's key of an account by its password, and gives it one when
 // it has none.
-func (c *Circle) promote(ctx context.Context, acc directory.Account, password string) (directory.Account, ident.Key, error) {
+func (c *Circle) promote(ctx context.Context, acc circlestate.Account, password string) (circlestate.Account, ident.Key, error) {
 	key, err := c.cfg.Accounts.KeeperKey(ctx, acc.ID, password)
 	if !errors.Is(err, account.ErrNotKeeper) {
 		return acc, key, err
@@ -205,7 +205,7 @@ func (c *Circle) promote(ctx context.Context, acc directory.Account, password st
 	if acc.KeeperKey, acc.SealedKey, err = c.cfg.Hasher.NewKeeper(ctx, password); err != nil {
 		return acc, key, err
 	}
-	if _, err := c.command(ctx, directory.Command{PutAccount: &directory.PutAccount{Account: acc, If: acc.Version}}); err != nil {
+	if _, err := c.command(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, If: acc.Version}}); err != nil {
 		return acc, key, fmt.Errorf("a key for the keeper: %w", err)
 	}
 	key, err = c.cfg.Hasher.OpenKeeper(ctx, acc.SealedKey, password)

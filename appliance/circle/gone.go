@@ -6,7 +6,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Gone has a keeper say that a box is lost for good, with their password. The
@@ -54,7 +54,7 @@ func (c *Circle) gone(ctx context.Context, kind roster.Kind, box, replacement, k
 		return 0, err
 	}
 	out, err := c.sign(ctx, change, key)
-	if err == nil && out.Code == directory.Waiting && out.Needs == 0 {
+	if err == nil && out.Code == circlestate.Waiting && out.Needs == 0 {
 		err = c.awaitOut(ctx, body.Box)
 	}
 	return out.Needs, err
@@ -80,7 +80,7 @@ func (c *Circle) awaitOut(ctx context.Context, box ident.BoxID) error {
 // goneBody is the body of the change; that of a petition which waits for the same
 // when there is one, so that the signatures come together.
 func (c *Circle) goneBody(kind roster.Kind, box, replacement string) (body roster.GoneBody, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		lost, err := findBox(r, box)
 		if err != nil {
@@ -116,7 +116,7 @@ func same(a, b roster.GoneBody) bool {
 
 // maySay finds out here what the circle would refuse, to say why.
 func (c *Circle) maySay(key ident.Key, box ident.BoxID, change roster.Change) error {
-	return c.look(func(v directory.View) error {
+	return c.look(func(v circlestate.View) error {
 		if !v.Roster().MayRemove(key.Public(), box) {
 			return ErrNotKeeper
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // MaxPeople is how many accounts and open invitations a circle has at most: it is
@@ -14,9 +14,9 @@ import (
 const MaxPeople = 100
 
 // Invitations lists those that hold, the one that ends first first.
-func (c *Circle) Invitations() (list []directory.Invite, err error) {
+func (c *Circle) Invitations() (list []circlestate.Invite, err error) {
 	now := c.cfg.Now().UnixMilli()
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		for _, i := range v.Invites() {
 			if i.Expires > now {
 				list = append(list, i)
@@ -24,7 +24,7 @@ func (c *Circle) Invitations() (list []directory.Invite, err error) {
 		}
 		return v.Err()
 	})
-	slices.SortFunc(list, func(a, b directory.Invite) int { return int(a.Expires - b.Expires) })
+	slices.SortFunc(list, func(a, b circlestate.Invite) int { return int(a.Expires - b.Expires) })
 	return list, err
 }
 
@@ -42,15 +42,15 @@ func (c *Circle) roomForOne() error {
 		return err
 	}
 	if len(people)+len(open) >= MaxPeople {
-		return &RefusedError{directory.Full}
+		return &RefusedError{circlestate.Full}
 	}
 	return nil
 }
 
 // Uninvite takes an invitation back.
 func (c *Circle) Uninvite(ctx context.Context, hash [32]byte, by ident.AccountID) error {
-	over := directory.Invite{Hash: hash, By: by, Expires: 1}
-	_, err := c.command(ctx, directory.Command{Invite: &over})
+	over := circlestate.Invite{Hash: hash, By: by, Expires: 1}
+	_, err := c.command(ctx, circlestate.Command{Invite: &over})
 	return err
 }
 
@@ -58,23 +58,23 @@ func (c *Circle) Uninvite(ctx context.Context, hash [32]byte, by ident.AccountID
 // who knows them had made (see account.Code), and returns who it was. Everybody reads in the
 // diary that it happened. Whoever keeps a box loses their word with the old password, until
 // they have asked for it at their box; see AskForWord.
-func (c *Circle) HelpWithPassword(ctx context.Context, code, password string) (directory.Account, error) {
+func (c *Circle) HelpWithPassword(ctx context.Context, code, password string) (circlestate.Account, error) {
 	put, with, err := c.cfg.Accounts.ResetByCode(ctx, code, password)
 	if err != nil {
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	}
 	if err := c.putPassword(ctx, put, password, with.By); err != nil {
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	}
 	about := map[string]string{"name": put.Account.Name}
-	if err := c.look(func(v directory.View) error {
+	if err := c.look(func(v circlestate.View) error {
 		if a, ok := v.Account(with.By); ok {
 			about["by"] = cmp.Or(a.FullName, a.Name)
 		}
 		return nil
 	}); err != nil {
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	}
-	_, err = c.command(ctx, directory.Command{Diary: &directory.Entry{What: "password-reset", About: about}})
+	_, err = c.command(ctx, circlestate.Command{Diary: &circlestate.Entry{What: "password-reset", About: about}})
 	return put.Account, err
 }

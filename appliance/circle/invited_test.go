@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func TestInvitationsCanBeTakenBack(t *testing.T) {
@@ -50,7 +50,7 @@ func TestACircleIsOfFriends(t *testing.T) {
 		}
 	}
 	_, err = w.InviteAccount(t.Context(), anna.ID, "", "one more")
-	w.wants("one more", err, string(directory.Full))
+	w.wants("one more", err, string(circlestate.Full))
 }
 
 func TestHelpWithAForgottenPassword(t *testing.T) {
@@ -77,11 +77,11 @@ func TestHelpWithAForgottenPassword(t *testing.T) {
 	if _, _, err := w.cfg.Accounts.Login(ctx, "mia", "an egg a day helps"); err != nil {
 		t.Errorf("log in: %v", err)
 	}
-	var told []directory.Entry
-	if err := w.look(func(v directory.View) error { told = v.Diary(10); return nil }); err != nil {
+	var told []circlestate.Entry
+	if err := w.look(func(v circlestate.View) error { told = v.Diary(10); return nil }); err != nil {
 		t.Fatal(err)
 	}
-	told = slices.DeleteFunc(told, func(e directory.Entry) bool { return e.What != "password-reset" })
+	told = slices.DeleteFunc(told, func(e circlestate.Entry) bool { return e.What != "password-reset" })
 	if len(told) != 1 || told[0].About["name"] != "mia" || told[0].About["by"] != "anna" {
 		t.Errorf("the diary says %+v", told)
 	}

@@ -12,10 +12,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
-	"redhen/provision/letters"
 	"redhen/provision/pair"
+	"redhen/provision/text/translit"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // The reasons of a JoinError.
@@ -73,7 +73,7 @@ func listed(names []string) string {
 
 // guide is what a joiner that has proved its ticket is told; for pair.
 func (c *Circle) guide(login string) (g pair.Guide) {
-	err := c.look(func(v directory.View) error {
+	err := c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		for _, h := range r.Houses() {
 			if len(h.Boxes) > 0 {
@@ -110,7 +110,7 @@ func (p Person) asked() string {
 
 // meant finds the account that a joiner asks for. A login name means that account alone; the name
 // of a person means the one into which it leads, and from which a new account would take it away.
-func meant(v directory.View, asked string) (directory.Account, bool) {
+func meant(v circlestate.View, asked string) (circlestate.Account, bool) {
 	if asked == account.CleanName(asked) {
 		return v.AccountByName(asked)
 	}
@@ -122,7 +122,7 @@ type applicant struct {
 	c      *Circle
 	place  Place
 	keeper Person
-	fresh  *directory.Account // made once, when the login is new there
+	fresh  *circlestate.Account // made once, when the login is new there
 }
 
 // fit completes the application; for pair.Join. An account that the circle has is
@@ -155,7 +155,7 @@ func (a *applicant) fit(ctx context.Context, g pair.Guide, app pair.Application)
 func (a *applicant) stand(g pair.Guide, app *pair.Application) error {
 	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.place.House) })
 	if i < 0 && a.place.SameHouse {
-		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return letters.Same(a.place.House, h.Name) })
+		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return translit.Same(a.place.House, h.Name) })
 	}
 	switch {
 	case a.place.SameHouse && i < 0:

@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // A file remembers who the members were, for the day on which the directory
@@ -30,7 +30,7 @@ type remembered struct {
 // Remembered returns the members that the box in a state directory had last, none
 // when it never had any.
 func Remembered(dir string) ([]p2p.Member, error) {
-	b, err := onefile.Kept(filepath.Join(dir, statedir.Members), maxMembers)
+	b, err := atomicfile.Kept(filepath.Join(dir, statedir.Members), maxMembers)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -55,7 +55,7 @@ func (c *Circle) remember(members []p2p.Member) error {
 	for _, m := range members {
 		list = append(list, remembered(m))
 	}
-	return onefile.Keep(filepath.Join(c.cfg.Dir, statedir.Members), wire.MustMarshal(list))
+	return atomicfile.Keep(filepath.Join(c.cfg.Dir, statedir.Members), wire.MustMarshal(list))
 }
 
 // FollowMembers keeps the host's members those of the roster, until ctx ends.
@@ -89,7 +89,7 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 // Admit has the circle take the signed admission of a box that reads a level of formats.
 // Errors: ErrNeedsHouse, *RefusedError.
 func (c *Circle) Admit(ctx context.Context, change roster.Change, reads uint64) error {
-	_, err := c.command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: reads}})
+	_, err := c.command(ctx, circlestate.Command{Admit: &circlestate.Admit{Change: change, Reads: reads}})
 	return err
 }
 

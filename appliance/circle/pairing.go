@@ -14,7 +14,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/ticket"
 	"redhen/provision/wire"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Host is what pairing needs of the box's host beside pair itself.
@@ -31,7 +31,7 @@ func (c *Circle) openDesk() (err error) {
 
 // Roster returns who belongs to the circle, nil when this box is in none.
 func (c *Circle) Roster() (r *roster.State) {
-	_ = c.cfg.Node.Directory(func(v directory.View) error { // without a circle there is none
+	_ = c.cfg.Node.Directory(func(v circlestate.View) error { // without a circle there is none
 		r = v.Roster()
 		return nil
 	})
@@ -41,7 +41,7 @@ func (c *Circle) Roster() (r *roster.State) {
 // Chain returns the circle's signed changes, encoded, nil in no circle: what a rented
 // relay is shown.
 func (c *Circle) Chain() (raw [][]byte) {
-	_ = c.look(func(v directory.View) error { // without a circle there is none
+	_ = c.look(func(v circlestate.View) error { // without a circle there is none
 		for _, change := range v.Changes(0, roster.MaxChanges) {
 			raw = append(raw, roster.Encode(change))
 		}
@@ -181,20 +181,20 @@ func (c *Circle) admit(ctx context.Context, app pair.Application, change roster.
 // what it was told may have lost its disk, and with it the votes that it gave under
 // the old numbers.
 func (c *Circle) renumber(ctx context.Context, box ident.BoxID) error {
-	var changes []directory.SetPlacement
-	err := c.look(func(v directory.View) error {
+	var changes []circlestate.SetPlacement
+	err := c.look(func(v circlestate.View) error {
 		for shard, p := range v.Placements() {
 			for i, r := range p.Replicas {
 				if r.Box == box {
 					p.Replicas[i].ID = p.Next
-					changes = append(changes, directory.SetPlacement{Shard: shard, If: p.Version, Replicas: p.Replicas, Next: p.Next + 1})
+					changes = append(changes, circlestate.SetPlacement{Shard: shard, If: p.Version, Replicas: p.Replicas, Next: p.Next + 1})
 				}
 			}
 		}
 		return nil
 	})
 	for i := 0; err == nil && i < len(changes); i++ {
-		_, err = c.command(ctx, directory.Command{SetPlacement: &changes[i]})
+		_, err = c.command(ctx, circlestate.Command{SetPlacement: &changes[i]})
 	}
 	return err
 }
@@ -207,22 +207,22 @@ func (c *Circle) admitNew(ctx context.Context, app pair.Application, change rost
 	if err := c.together(ctx); err != nil {
 		return err
 	}
-	out, err := c.cfg.Node.Command(ctx, directory.Command{Admit: admit})
+	out, err := c.cfg.Node.Command(ctx, circlestate.Command{Admit: admit})
 	if err != nil {
 		return err
 	}
 	switch out.Code {
-	case directory.Done:
+	case circlestate.Done:
 		return nil
-	case directory.NameTaken, directory.Exists:
+	case circlestate.NameTaken, circlestate.Exists:
 		return &pair.Refusal{Code: pair.NameTaken}
-	case directory.TooOld:
+	case circlestate.TooOld:
 		return &pair.Refusal{Code: pair.TooOld}
-	case directory.Full:
+	case circlestate.Full:
 		return &pair.Refusal{Code: pair.Full}
-	case directory.Invalid:
+	case circlestate.Invalid:
 		return &pair.Refusal{Code: pair.BadName}
-	case directory.Missing:
+	case circlestate.Missing:
 		return &pair.Refusal{Code: pair.BadKeeper}
 	}
 	return &RefusedError{out.Code}
@@ -230,11 +230,11 @@ func (c *Circle) admitNew(ctx context.Context, app pair.Application, change rost
 
 // admission is what the circle is to decide: with an account and its space, unless
 // the keeper has one, which the desk has seen proved.
-func (c *Circle) admission(app pair.Application, change roster.Change) (*directory.Admit, error) {
+func (c *Circle) admission(app pair.Application, change roster.Change) (*circlestate.Admit, error) {
 	if len(app.Account) == 0 {
-		return &directory.Admit{Change: change, Reads: app.Reads()}, nil
+		return &circlestate.Admit{Change: change, Reads: app.Reads()}, nil
 	}
-	var acc directory.Account
+	var acc circlestate.Account
 	if err := wire.Unmarshal(app.Account, &acc); err != nil {
 		return nil, &pair.Refusal{Code: pair.Garbage}
 	}
@@ -243,12 +243,12 @@ func (c *Circle) admission(app pair.Application, change roster.Change) (*directo
 	}
 	acc.Version, acc.Epoch = 0, 0
 	space, err := c.newSpace(acc)
-	return &directory.Admit{Change: change, Account: &acc, Space: space, Reads: app.Reads()}, err
+	return &circlestate.Admit{Change: change, Account: &acc, Space: space, Reads: app.Reads()}, err
 }
 
 // welcome is what an admitted box needs to take part.
 func (c *Circle) welcome(box ident.BoxID) (w pair.Welcome, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		p, _ := v.Placement(ident.CircleShard)
 		for _, rep := range p.Replicas {

@@ -12,8 +12,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 )
 
 // Replica is the placement's; named here for Node.
@@ -26,19 +26,19 @@ const InviteLife = 7 * 24 * time.Hour
 const inviteSize = 15
 
 // Account finds an account by its login name, or by a name of its person that nobody else has.
-func (c *Circle) Account(login string) (directory.Account, error) {
+func (c *Circle) Account(login string) (circlestate.Account, error) {
 	return c.account(login, account.Find)
 }
 
 // accountOf finds an account by its login name alone: where another must not be taken for it.
-func (c *Circle) accountOf(login string) (directory.Account, error) {
-	return c.account(login, func(v directory.View, login string) (directory.Account, bool) {
+func (c *Circle) accountOf(login string) (circlestate.Account, error) {
+	return c.account(login, func(v circlestate.View, login string) (circlestate.Account, bool) {
 		return v.AccountByName(account.CleanName(login))
 	})
 }
 
-func (c *Circle) account(login string, find func(directory.View, string) (directory.Account, bool)) (acc directory.Account, err error) {
-	err = c.look(func(v directory.View) error {
+func (c *Circle) account(login string, find func(circlestate.View, string) (circlestate.Account, bool)) (acc circlestate.Account, err error) {
+	err = c.look(func(v circlestate.View) error {
 		var ok bool
 		if acc, ok = find(v, login); !ok {
 			return fmt.Errorf("%w: %q", ErrNoAccount, login)
@@ -50,7 +50,7 @@ func (c *Circle) account(login string, find func(directory.View, string) (direct
 
 // FreeLogin suggests a login name for a person, which nobody and nothing has in this circle.
 func (c *Circle) FreeLogin(person string) (login string) {
-	err := c.look(func(v directory.View) error {
+	err := c.look(func(v circlestate.View) error {
 		login = account.FreeName(person, func(name string) bool {
 			_, somebody := v.AccountByName(name)
 			_, space := v.SpaceByName(name)
@@ -65,8 +65,8 @@ func (c *Circle) FreeLogin(person string) (login string) {
 }
 
 // Accounts lists the people of the circle by their login names.
-func (c *Circle) Accounts() (list []directory.Account, err error) {
-	err = c.look(func(v directory.View) error {
+func (c *Circle) Accounts() (list []circlestate.Account, err error) {
+	err = c.look(func(v circlestate.View) error {
 		for _, a := range v.Accounts() {
 			if !a.Removed {
 				list = append(list, a)
@@ -74,21 +74,21 @@ func (c *Circle) Accounts() (list []directory.Account, err error) {
 		}
 		return nil
 	})
-	slices.SortFunc(list, func(a, b directory.Account) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b circlestate.Account) int { return strings.Compare(a.Name, b.Name) })
 	return list, err
 }
 
 // AddAccount makes an account and its space.
-func (c *Circle) AddAccount(ctx context.Context, by ident.AccountID, p Person) (directory.Account, error) {
+func (c *Circle) AddAccount(ctx context.Context, by ident.AccountID, p Person) (circlestate.Account, error) {
 	acc, space, err := c.newAccount(ctx, by, p)
 	if err != nil {
-		return directory.Account{}, err
+		return circlestate.Account{}, err
 	}
-	_, err = c.command(ctx, directory.Command{PutAccount: &directory.PutAccount{Account: acc, Space: space}})
+	_, err = c.command(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: space}})
 	return acc, err
 }
 
-func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p Person) (directory.Account, *directory.NewSpace, error) {
+func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p Person) (circlestate.Account, *circlestate.NewSpace, error) {
 	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.CleanName(p.Login), p.FullName, p.Password)
 	if err != nil {
 		return acc, nil, err
@@ -99,13 +99,13 @@ func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p Person) (
 }
 
 // newSpace is the space of a new account, with the replicas that begin it.
-func (c *Circle) newSpace(acc directory.Account) (*directory.NewSpace, error) {
+func (c *Circle) newSpace(acc circlestate.Account) (*circlestate.NewSpace, error) {
 	first, err := c.cfg.Node.First(acc.Space, acc.ID, 0)
 	if err != nil {
 		return nil, err
 	}
-	return &directory.NewSpace{
-		Space:    directory.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: acc.Created},
+	return &circlestate.NewSpace{
+		Space:    circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: acc.Created},
 		Replicas: first,
 	}, nil
 }
@@ -144,11 +144,11 @@ func (c *Circle) ResetPassword(ctx context.Context, login, password string) erro
 
 // tellReset has the diary say at every box that a password was set without the old
 // one, so that its owner hears of it wherever they log in next.
-func (c *Circle) tellReset(ctx context.Context, acc directory.Account) error {
+func (c *Circle) tellReset(ctx context.Context, acc circlestate.Account) error {
 	r := c.Roster()
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	house, _ := r.House(me.House)
-	_, err := c.command(ctx, directory.Command{Diary: &directory.Entry{
+	_, err := c.command(ctx, circlestate.Command{Diary: &circlestate.Entry{
 		What: "password-reset", About: map[string]string{"name": acc.Name, "box": me.Name, "house": house.Name},
 	}})
 	return err
@@ -160,7 +160,7 @@ func (c *Circle) RemoveAccount(ctx context.Context, login string) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.command(ctx, directory.Command{RemoveAccount: &directory.RemoveAccount{ID: acc.ID, If: acc.Version}})
+	_, err = c.command(ctx, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: acc.ID, If: acc.Version}})
 	return err
 }
 
@@ -179,19 +179,19 @@ func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, f
 	rand.Read(secret[:])
 	code := strings.ToLower(base32.StdEncoding.EncodeToString(secret[:]))
 	now := c.cfg.Now()
-	inv := directory.Invite{
+	inv := circlestate.Invite{
 		Hash: inviteHash(code), Name: account.CleanName(login), FullName: fullName, By: by,
 		Created: now.UnixMilli(), Expires: now.Add(InviteLife).UnixMilli(),
 	}
-	if _, err := c.command(ctx, directory.Command{Time: inv.Created, Invite: &inv}); err != nil {
+	if _, err := c.command(ctx, circlestate.Command{Time: inv.Created, Invite: &inv}); err != nil {
 		return Invitation{}, err
 	}
 	return Invitation{code, now.Add(InviteLife)}, nil
 }
 
 // Invited returns what an invitation says, false when it does not hold (any more).
-func (c *Circle) Invited(code string) (inv directory.Invite, ok bool) {
-	err := c.look(func(v directory.View) error {
+func (c *Circle) Invited(code string) (inv circlestate.Invite, ok bool) {
+	err := c.look(func(v circlestate.View) error {
 		inv, ok = v.Invite(inviteHash(code))
 		return nil
 	})
@@ -199,16 +199,16 @@ func (c *Circle) Invited(code string) (inv directory.Invite, ok bool) {
 }
 
 // UseInvite makes an account by an invitation, which is used up.
-func (c *Circle) UseInvite(ctx context.Context, code string, p Person) (directory.Account, error) {
+func (c *Circle) UseInvite(ctx context.Context, code string, p Person) (circlestate.Account, error) {
 	inv, ok := c.Invited(code)
 	if !ok {
-		return directory.Account{}, &RefusedError{directory.Expired}
+		return circlestate.Account{}, &RefusedError{circlestate.Expired}
 	}
 	acc, space, err := c.newAccount(ctx, inv.By, p)
 	if err != nil {
 		return acc, err
 	}
-	_, err = c.command(ctx, directory.Command{Time: c.cfg.Now().UnixMilli(), UseInvite: &directory.UseInvite{Hash: inv.Hash, Account: acc, Space: space}})
+	_, err = c.command(ctx, circlestate.Command{Time: c.cfg.Now().UnixMilli(), UseInvite: &circlestate.UseInvite{Hash: inv.Hash, Account: acc, Space: space}})
 	return acc, err
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrHalfNamed says that the house got its new name, and the box did not.
@@ -40,7 +40,7 @@ func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box stri
 		return err
 	}
 	for i, change := range changes {
-		_, err := c.command(ctx, directory.Command{Roster: &directory.RosterChange{Change: change}})
+		_, err := c.command(ctx, circlestate.Command{Roster: &circlestate.RosterChange{Change: change}})
 		if err != nil && i > 0 {
 			return fmt.Errorf("%w: %v", ErrHalfNamed, err)
 		}
@@ -53,7 +53,7 @@ func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box stri
 
 // renames are the signed changes that lead to the names, that of the house first.
 func (c *Circle) renames(house, box string) (changes []roster.Change, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		me, _ := r.Box(c.cfg.Key.BoxID())
 		if !r.Active(me.ID) {

@@ -6,7 +6,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // names are those of this box and its house.
@@ -50,7 +50,7 @@ func TestABoxAndItsHouseAreRenamed(t *testing.T) {
 		}
 	}
 	told := map[string]int{}
-	if err := w.look(func(v directory.View) error {
+	if err := w.look(func(v circlestate.View) error {
 		for _, e := range v.Diary(100) {
 			told[e.What]++
 		}

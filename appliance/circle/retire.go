@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Why a box does not leave.
@@ -88,7 +88,7 @@ func (c *Circle) caughtUp(ctx context.Context) bool {
 
 // isLeaving reports whether this box has begun to retire and is still a member.
 func (c *Circle) isLeaving() (is bool) {
-	_ = c.look(func(v directory.View) error { // a box without a circle is not leaving
+	_ = c.look(func(v circlestate.View) error { // a box without a circle is not leaving
 		is = v.BoxSettings(c.cfg.Key.BoxID()).Leaving && v.Roster().Active(c.cfg.Key.BoxID())
 		return nil
 	})
@@ -102,7 +102,7 @@ func (c *Circle) signOff(ctx context.Context) error {
 		return err
 	}
 	// This box has no say any more, and only hears what the others decide.
-	_, err = c.decide(ctx, directory.Command{Roster: &directory.RosterChange{Change: roster.NewRetire(body, c.cfg.Key)}})
+	_, err = c.decide(ctx, circlestate.Command{Roster: &circlestate.RosterChange{Change: roster.NewRetire(body, c.cfg.Key)}})
 	if err == nil {
 		c.left.Store(true)
 		c.log.Info("box retired", "box", c.cfg.Key.BoxID().Short())
@@ -135,7 +135,7 @@ func (c *Circle) StayAfterAll(ctx context.Context) error {
 }
 
 func (c *Circle) retireBody() (body roster.RetireBody, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		me, ok := r.Box(c.cfg.Key.BoxID())
 		if !ok || !r.Active(me.ID) {
@@ -153,7 +153,7 @@ func (c *Circle) mayRetire() error {
 	if err != nil {
 		return err
 	}
-	return c.look(func(v directory.View) error {
+	return c.look(func(v circlestate.View) error {
 		_, err := v.Roster().Apply(roster.NewRetire(body, c.cfg.Key))
 		return err
 	})
@@ -215,7 +215,7 @@ func (c *Circle) moveAway(ctx context.Context, tell func(Leaving)) error {
 
 // placedHere returns the name of a space that the circle still wants at this box.
 func (c *Circle) placedHere() (name string) {
-	_ = c.look(func(v directory.View) error { // nothing is known without a circle
+	_ = c.look(func(v circlestate.View) error { // nothing is known without a circle
 		for shard, p := range v.Placements() {
 			for _, r := range p.Replicas {
 				if s, ok := v.Space(shard); ok && r.Box == c.cfg.Key.BoxID() {
@@ -240,8 +240,8 @@ func sleep(ctx context.Context) error {
 func (c *Circle) setLeaving(ctx context.Context, leaving bool) error {
 	c.settling.Lock()
 	defer c.settling.Unlock()
-	var settings directory.BoxSettings
-	err := c.look(func(v directory.View) error {
+	var settings circlestate.BoxSettings
+	err := c.look(func(v circlestate.View) error {
 		settings = v.BoxSettings(c.cfg.Key.BoxID())
 		return nil
 	})
@@ -253,6 +253,6 @@ func (c *Circle) setLeaving(ctx context.Context, leaving bool) error {
 	if !leaving {
 		ask = c.decide // this box may have no say any more
 	}
-	_, err = ask(ctx, directory.Command{SetBox: &directory.SetBox{Settings: settings}})
+	_, err = ask(ctx, circlestate.Command{SetBox: &circlestate.SetBox{Settings: settings}})
 	return err
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // gigabyte is what people count room in.
@@ -32,9 +32,9 @@ func Gigabytes(bytes int64) string { return strconv.FormatFloat(float64(bytes)/g
 
 // confirming has a change of the room that is given count as its keeper's confirmation, where the circle can
 // note one. A figure that is only sent again confirms nothing.
-func (c *Circle) confirming(change func(*directory.BoxSettings)) func(*directory.BoxSettings) {
+func (c *Circle) confirming(change func(*circlestate.BoxSettings)) func(*circlestate.BoxSettings) {
 	level, _, _ := c.Formats() // without a circle nothing is changed
-	return func(s *directory.BoxSettings) {
+	return func(s *circlestate.BoxSettings) {
 		before := s.Given
 		s.Room = maps.Clone(s.Room) // the view's own
 		change(s)
@@ -50,7 +50,7 @@ func (c *Circle) GivePerson(ctx context.Context, by, who ident.AccountID, bytes 
 	if by == who {
 		return ErrOwnRoom
 	}
-	return c.Wish(ctx, by, func(s *directory.BoxSettings) {
+	return c.Wish(ctx, by, func(s *circlestate.BoxSettings) {
 		if delete(s.Room, who); bytes < 0 {
 			return
 		}

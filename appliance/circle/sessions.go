@@ -3,7 +3,7 @@ package circle
 import (
 	"context"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // EndSessions logs a person out of every browser, at every box. Their passwords stay, also those of apps.
@@ -16,6 +16,6 @@ func (c *Circle) EndSessions(ctx context.Context, login string) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.command(ctx, directory.Command{PutAccount: &put})
+	_, err = c.command(ctx, circlestate.Command{PutAccount: &put})
 	return err
 }

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/words"
-	"redhen/provision/alphabet"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Signers are the keepers who have a say in something.
@@ -27,19 +27,19 @@ type Signer struct {
 }
 
 // signersOf lists the keepers of the boxes that have a say.
-func signersOf(v directory.View, hasSay func(roster.Box) bool) Signers {
+func signersOf(v circlestate.View, hasSay func(roster.Box) bool) Signers {
 	s, names := Signers{Old: v.Level() < 2}, account.Called(v.Accounts())
 	for _, b := range v.Roster().Members() {
 		if _, seen := s.find(b.Keeper); !seen && hasSay(b) {
 			s.All = append(s.All, Signer{ID: b.Keeper, Name: names[b.Keeper], HasWord: v.HasWord(b.Keeper)})
 		}
 	}
-	slices.SortFunc(s.All, func(a, b Signer) int { return alphabet.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.All, func(a, b Signer) int { return collation.Compare(a.Name, b.Name) })
 	return s
 }
 
 // removers are those who say that a box is gone.
-func removers(v directory.View, body roster.GoneBody) Signers {
+func removers(v circlestate.View, body roster.GoneBody) Signers {
 	r := v.Roster()
 	s := signersOf(v, func(b roster.Box) bool { return r.MayRemove(b.KeeperKey, body.Box) })
 	for _, p := range v.Petitions() {
@@ -56,14 +56,14 @@ func removers(v directory.View, body roster.GoneBody) Signers {
 // Instead reports whether the keeper of this box has lost their word, and returns who may
 // sign a takeover here in their place.
 func (c *Circle) Instead() (s Signers, needed bool) {
-	_ = c.look(func(v directory.View) error { // without a circle there is nothing to sign
+	_ = c.look(func(v circlestate.View) error { // without a circle there is nothing to sign
 		s, needed = instead(v, c.cfg.Key.BoxID())
 		return nil
 	})
 	return s, needed
 }
 
-func instead(v directory.View, box ident.BoxID) (s Signers, needed bool) {
+func instead(v circlestate.View, box ident.BoxID) (s Signers, needed bool) {
 	here, _ := v.Roster().Box(box)
 	if v.HasWord(here.Keeper) {
 		return s, false
@@ -101,7 +101,7 @@ func (s Signers) Names(withWord bool) (names []string) {
 }
 
 // Say tells somebody who signs, and the way where too few can; more is how many still must.
-func (s Signers) Say(w *words.Words, to ident.AccountID, more int) string {
+func (s Signers) Say(w *i18n.Words, to ident.AccountID, more int) string {
 	me, hasSay := s.find(to)
 	can, cannot := s.Names(true), s.Names(false)
 	var said []string

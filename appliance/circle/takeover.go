@@ -9,7 +9,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // OtherBoxError says that a takeover must look at another box first: one that is not
@@ -55,7 +55,7 @@ func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password
 	if err != nil {
 		return err
 	}
-	err = c.cfg.Node.TakeOver(ctx, lost, func(v directory.View) (roster.Change, error) { return c.signTakeover(v.Roster(), lost, key) })
+	err = c.cfg.Node.TakeOver(ctx, lost, func(v circlestate.View) (roster.Change, error) { return c.signTakeover(v.Roster(), lost, key) })
 	if other, ok := errors.AsType[*raftnode.SurvivorError](err); ok {
 		return c.named(other)
 	}
@@ -74,7 +74,7 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 // boxesOf returns the active boxes of the houses, ascending; the account must be the
 // keeper of this box, which stands elsewhere, or one who signs Instead.
 func (c *Circle) boxesOf(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		r := v.Roster()
 		here, _ := r.Box(c.cfg.Key.BoxID())
 		if others, _ := instead(v, here.ID); here.Keeper != keeper && !others.Can(keeper) {
@@ -119,7 +119,7 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 
 func (c *Circle) named(e *raftnode.SurvivorError) error {
 	other := &OtherBoxError{Ahead: e.Ahead}
-	if err := c.look(func(v directory.View) error {
+	if err := c.look(func(v circlestate.View) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)
 		other.Box, other.House = b.Name, h.Name

@@ -9,13 +9,13 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Exposure is a credential that was made at a stolen box or was known to it.
 type Exposure struct {
-	directory.Origin
-	Owner  directory.Account
+	circlestate.Origin
+	Owner  circlestate.Account
 	Stolen roster.Box
 	// Title is the name of the app password, passkey or box, if it has one.
 	Title string
@@ -23,7 +23,7 @@ type Exposure struct {
 
 // Exposures lists them, the newest first. It is empty where nothing was stolen.
 func (c *Circle) Exposures() (list []Exposure) {
-	_ = c.look(func(v directory.View) error { // a box without a circle has none
+	_ = c.look(func(v circlestate.View) error { // a box without a circle has none
 		for _, o := range v.Exposures() {
 			e := Exposure{Origin: o, Title: o.Name}
 			e.Owner, _ = v.Account(o.Ref.Account)
@@ -31,10 +31,10 @@ func (c *Circle) Exposures() (list []Exposure) {
 			if b, ok := v.Roster().Box(ident.BoxID(o.Ref.ID)); ok {
 				e.Title = b.Name
 			}
-			if i := slices.IndexFunc(e.Owner.Passkeys, func(p directory.Passkey) bool { return bytes.Equal(p.ID, o.Ref.ID) }); i >= 0 {
+			if i := slices.IndexFunc(e.Owner.Passkeys, func(p circlestate.Passkey) bool { return bytes.Equal(p.ID, o.Ref.ID) }); i >= 0 {
 				e.Title = e.Owner.Passkeys[i].Name
 			}
-			if o.Ref.Kind == directory.CredLink {
+			if o.Ref.Kind == circlestate.CredLink {
 				l, _ := v.Link([32]byte(o.Ref.ID))
 				e.Time = l.Created
 			}
@@ -58,8 +58,8 @@ type AtRisk struct {
 
 // AtRisk returns that for an account and a stolen box.
 func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
-	_ = c.look(func(v directory.View) error { // a box without a circle has none
-		set, _ := v.Origin(directory.CredentialRef{Kind: directory.CredPassword, Account: id})
+	_ = c.look(func(v circlestate.View) error { // a box without a circle has none
+		set, _ := v.Origin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
 		risk.Password = set.Roster < stolen.Rev
 		a, _ := v.Account(id)
 		for _, d := range a.Devices {
@@ -67,7 +67,7 @@ func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
 				continue
 			}
 			risk.AppPasswords++
-			if _, ok := v.Origin(directory.CredentialRef{Kind: directory.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
+			if _, ok := v.Origin(circlestate.CredentialRef{Kind: circlestate.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
 				risk.UnknownOrigin++
 			}
 		}
@@ -86,7 +86,7 @@ func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
 // Review commits a keeper's decisions. The password must open the key by which they keep a box: a
 // thief who has reset that password cannot approve their own changes. A credential that has gone
 // meanwhile is skipped.
-func (c *Circle) Review(ctx context.Context, keeper, password string, decisions []directory.Review) error {
+func (c *Circle) Review(ctx context.Context, keeper, password string, decisions []circlestate.Review) error {
 	acc, err := c.Account(keeper)
 	if err != nil {
 		return err
@@ -100,8 +100,8 @@ func (c *Circle) Review(ctx context.Context, keeper, password string, decisions 
 	}
 	for _, r := range decisions {
 		r.By = acc.ID
-		_, err := c.command(ctx, directory.Command{Review: &r})
-		if no, ok := errors.AsType[*RefusedError](err); err != nil && (!ok || no.Code != directory.Missing) {
+		_, err := c.command(ctx, circlestate.Command{Review: &r})
+		if no, ok := errors.AsType[*RefusedError](err); err != nil && (!ok || no.Code != circlestate.Missing) {
 			return err
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // BoxWishes returns what the keeper of this box decided about it.
-func (c *Circle) BoxWishes() (wishes directory.BoxSettings, err error) {
-	err = c.look(func(v directory.View) error {
+func (c *Circle) BoxWishes() (wishes circlestate.BoxSettings, err error) {
+	err = c.look(func(v circlestate.View) error {
 		wishes = v.BoxSettings(c.cfg.Key.BoxID())
 		return v.Err()
 	})
@@ -22,7 +22,7 @@ func (c *Circle) BoxWishes() (wishes directory.BoxSettings, err error) {
 
 // Wish changes what is decided about this box; by must be its keeper. What else is
 // set stays as it is.
-func (c *Circle) Wish(ctx context.Context, by ident.AccountID, change func(*directory.BoxSettings)) error {
+func (c *Circle) Wish(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error {
 	if !c.keepsThis(by) {
 		return ErrNotKeeper
 	}
@@ -30,7 +30,7 @@ func (c *Circle) Wish(ctx context.Context, by ident.AccountID, change func(*dire
 }
 
 // settle changes the settings of this box, one change at a time.
-func (c *Circle) settle(ctx context.Context, change func(*directory.BoxSettings)) error {
+func (c *Circle) settle(ctx context.Context, change func(*circlestate.BoxSettings)) error {
 	c.settling.Lock()
 	defer c.settling.Unlock()
 	wishes, err := c.BoxWishes()
@@ -39,14 +39,14 @@ func (c *Circle) settle(ctx context.Context, change func(*directory.BoxSettings)
 	}
 	wishes.Refuses = slices.Clone(wishes.Refuses) // the view's own
 	change(&wishes)
-	_, err = c.command(ctx, directory.Command{SetBox: &directory.SetBox{Settings: wishes}})
+	_, err = c.command(ctx, circlestate.Command{SetBox: &circlestate.SetBox{Settings: wishes}})
 	return err
 }
 
 // Formats returns the level of formats that the circle has agreed to, and the one that
 // this box told it that it reads; zero while it is in no circle.
 func (c *Circle) Formats() (agreed, told uint64, err error) {
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		agreed, told = v.Formats(), v.BoxSettings(c.cfg.Key.BoxID()).Reads
 		return v.Err()
 	})
@@ -59,7 +59,7 @@ func (c *Circle) Formats() (agreed, told uint64, err error) {
 // Reads tells the circle which formats this box reads; once all boxes read higher ones,
 // the circle agrees to them.
 func (c *Circle) Reads(ctx context.Context, level uint64) error {
-	return c.settle(ctx, func(s *directory.BoxSettings) { s.Reads = level })
+	return c.settle(ctx, func(s *circlestate.BoxSettings) { s.Reads = level })
 }
 
 // ErrAnotherUpdates says that some other box is being updated just now.
@@ -74,12 +74,12 @@ func (c *Circle) BeginUpdate(ctx context.Context, until time.Time) error {
 			return err
 		}
 	}
-	err := c.settle(ctx, func(s *directory.BoxSettings) {
+	err := c.settle(ctx, func(s *circlestate.BoxSettings) {
 		if s.Updating = 0; !until.IsZero() {
 			s.Updating = until.UnixMilli()
 		}
 	})
-	if r, ok := errors.AsType[*RefusedError](err); ok && r.Code == directory.Changed {
+	if r, ok := errors.AsType[*RefusedError](err); ok && r.Code == circlestate.Changed {
 		return ErrAnotherUpdates
 	}
 	return err
@@ -88,7 +88,7 @@ func (c *Circle) BeginUpdate(ctx context.Context, until time.Time) error {
 // nobodyUpdates returns ErrAnotherUpdates where this box knows of another's update. That
 // ends by itself: a house may burn in the middle of it.
 func (c *Circle) nobodyUpdates() error {
-	return c.look(func(v directory.View) error {
+	return c.look(func(v circlestate.View) error {
 		if v.AnotherUpdates(c.cfg.Key.BoxID(), c.cfg.Now().UnixMilli()) {
 			return ErrAnotherUpdates
 		}
@@ -112,7 +112,7 @@ func (c *Circle) Copies(login string) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	err = c.look(func(v directory.View) error {
+	err = c.look(func(v circlestate.View) error {
 		s, ok := v.Space(acc.Space)
 		if !ok {
 			return fmt.Errorf("%w: %q has no space", ErrNoAccount, login)
@@ -129,8 +129,8 @@ func (c *Circle) SetCopies(ctx context.Context, login string, n int) error {
 	if err != nil {
 		return err
 	}
-	var space directory.Space
-	err = c.look(func(v directory.View) error {
+	var space circlestate.Space
+	err = c.look(func(v circlestate.View) error {
 		var ok bool
 		if space, ok = v.Space(acc.Space); !ok {
 			return fmt.Errorf("%w: %q has no space", ErrNoAccount, login)
@@ -140,8 +140,8 @@ func (c *Circle) SetCopies(ctx context.Context, login string, n int) error {
 	if err != nil {
 		return err
 	}
-	put := directory.PutSpace{Space: space, If: space.Version}
+	put := circlestate.PutSpace{Space: space, If: space.Version}
 	put.Space.Copies = n
-	_, err = c.command(ctx, directory.Command{PutSpace: &put})
+	_, err = c.command(ctx, circlestate.Command{PutSpace: &put})
 	return err
 }

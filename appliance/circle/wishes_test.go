@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // TestWhatTheKeeperDecides: a keeper decides about their own box, nobody else does,
@@ -23,20 +23,20 @@ func TestWhatTheKeeperDecides(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Wish(ctx, anna.ID, func(s *directory.BoxSettings) { s.Given = 5e11 }); err != nil {
+	if err := w.Wish(ctx, anna.ID, func(s *circlestate.BoxSettings) { s.Given = 5e11 }); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Wish(ctx, anna.ID, func(s *directory.BoxSettings) { s.Refuses = append(s.Refuses, mia.ID) }); err != nil {
+	if err := w.Wish(ctx, anna.ID, func(s *circlestate.BoxSettings) { s.Refuses = append(s.Refuses, mia.ID) }); err != nil {
 		t.Fatal(err)
 	}
-	w.wants("by somebody without a box", w.Wish(ctx, mia.ID, func(s *directory.BoxSettings) { s.Given = 1 }), "not-keeper")
-	w.wants("by nobody", w.Wish(ctx, "", func(s *directory.BoxSettings) { s.Given = 1 }), "not-keeper")
+	w.wants("by somebody without a box", w.Wish(ctx, mia.ID, func(s *circlestate.BoxSettings) { s.Given = 1 }), "not-keeper")
+	w.wants("by nobody", w.Wish(ctx, "", func(s *circlestate.BoxSettings) { s.Given = 1 }), "not-keeper")
 	got, err := w.BoxWishes()
 	if err != nil || got.Given != 5e11 || !slices.Equal(got.Refuses, []ident.AccountID{mia.ID}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	w.node.apart = true
-	w.wants("apart", w.Wish(ctx, anna.ID, func(*directory.BoxSettings) {}), "apart")
+	w.wants("apart", w.Wish(ctx, anna.ID, func(*circlestate.BoxSettings) {}), "apart")
 }
 
 func TestCopiesWanted(t *testing.T) {
@@ -51,7 +51,7 @@ func TestCopiesWanted(t *testing.T) {
 	if n, err := w.Copies("anna"); err != nil || n != 5 {
 		t.Errorf("%d copies, %v", n, err)
 	}
-	if err := w.SetCopies(ctx, "anna", directory.MaxCopies+1); err == nil {
+	if err := w.SetCopies(ctx, "anna", circlestate.MaxCopies+1); err == nil {
 		t.Error("more than there may be")
 	}
 	w.wants("of nobody", w.SetCopies(ctx, "nobody", 2), "no-account")
@@ -89,7 +89,7 @@ func TestOfTwoBoxesOneWaits(t *testing.T) {
 	w.now = time.UnixMilli(0) // of commands in these tests
 	until := w.now.Add(30 * time.Minute)
 	w.node.box = oak
-	if _, err := w.command(t.Context(), directory.Command{SetBox: &directory.SetBox{Settings: directory.BoxSettings{Updating: until.UnixMilli()}}}); err != nil {
+	if _, err := w.command(t.Context(), circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Updating: until.UnixMilli()}}}); err != nil {
 		t.Fatal(err)
 	}
 	w.node.box, w.node.apart = w.key.BoxID(), true

@@ -7,24 +7,24 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // putPassword has the circle take a new password. For a keeper who has lost their key it puts a
 // new one aside, with who may know the password (see directory.ResetKeeper). Where that cannot
 // be told there is no such key: the password has to be set again at their own box.
-func (c *Circle) putPassword(ctx context.Context, put directory.PutAccount, password string, helper ident.AccountID) (err error) {
+func (c *Circle) putPassword(ctx context.Context, put circlestate.PutAccount, password string, helper ident.AccountID) (err error) {
 	if len(put.Account.SealedKey) == 0 && c.level() >= 2 { // who keeps no box has got a key already
-		reset := directory.ResetKeeper{Account: put.Account.ID, If: put.If, Password: put.Account.Password, Helper: helper}
+		reset := circlestate.ResetKeeper{Account: put.Account.ID, If: put.If, Password: put.Account.Password, Helper: helper}
 		if reset.Key, reset.SealedKey, err = c.cfg.Hasher.NewKeeper(ctx, password); err != nil {
 			return err
 		}
-		_, err = c.command(ctx, directory.Command{ResetKeeper: &reset})
-		if no, ok := errors.AsType[*RefusedError](err); !ok || no.Code != directory.NotYours {
+		_, err = c.command(ctx, circlestate.Command{ResetKeeper: &reset})
+		if no, ok := errors.AsType[*RefusedError](err); !ok || no.Code != circlestate.NotYours {
 			return err
 		}
 	}
-	_, err = c.command(ctx, directory.Command{PutAccount: &put})
+	_, err = c.command(ctx, circlestate.Command{PutAccount: &put})
 	return err
 }
 
@@ -44,8 +44,8 @@ func (c *Circle) askAtOnce(ctx context.Context, id ident.AccountID, password str
 	}
 }
 
-func (c *Circle) nextKey(id ident.AccountID) (next directory.NextKey, err error) {
-	err = c.look(func(v directory.View) error {
+func (c *Circle) nextKey(id ident.AccountID) (next circlestate.NextKey, err error) {
+	err = c.look(func(v circlestate.View) error {
 		var waits bool
 		if next, waits = v.NextKey(id); !waits {
 			return account.ErrNotKeeper
@@ -78,12 +78,12 @@ func (c *Circle) SignPetition(ctx context.Context, change roster.Change, key ide
 	return out.Needs, err
 }
 
-func (c *Circle) sign(ctx context.Context, change roster.Change, key ident.Key) (directory.Outcome, error) {
-	return directory.Sign(change, key, c.look, func(cmd directory.Command) (directory.Outcome, error) { return c.command(ctx, cmd) })
+func (c *Circle) sign(ctx context.Context, change roster.Change, key ident.Key) (circlestate.Outcome, error) {
+	return circlestate.Sign(change, key, c.look, func(cmd circlestate.Command) (circlestate.Outcome, error) { return c.command(ctx, cmd) })
 }
 
 // EndPetition has somebody end a petition in which they have a part.
 func (c *Circle) EndPetition(ctx context.Context, id [32]byte, by ident.AccountID) error {
-	_, err := c.command(ctx, directory.Command{DropPetition: &directory.DropPetition{ID: id, Account: by}})
+	_, err := c.command(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: id, Account: by}})
 	return err
 }

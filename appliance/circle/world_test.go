@@ -15,9 +15,9 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/placement"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/storage/kv"
 )
 
 // node is a directory of one box in memory.
@@ -25,7 +25,7 @@ type node struct {
 	box ident.BoxID
 
 	mu      sync.Mutex // guards what follows
-	machine directory.Machine
+	machine circlestate.Machine
 	state   *kv.Layer // nil before a circle is founded
 	index   uint64
 	apart   bool        // nothing is decided
@@ -35,7 +35,7 @@ type node struct {
 
 var _ Node = (*node)(nil)
 
-func (n *node) Directory(fn func(directory.View) error) error {
+func (n *node) Directory(fn func(circlestate.View) error) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == nil {
@@ -46,49 +46,49 @@ func (n *node) Directory(fn func(directory.View) error) error {
 
 func (n *node) Apart() bool { return n.alone.Load() }
 
-func (n *node) Command(_ context.Context, c directory.Command) (directory.Outcome, error) {
+func (n *node) Command(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state == nil {
-		return directory.Outcome{}, raftnode.ErrNoCircle
+		return circlestate.Outcome{}, raftnode.ErrNoCircle
 	}
 	if n.apart {
-		return directory.Outcome{}, raftnode.ErrApart
+		return circlestate.Outcome{}, raftnode.ErrApart
 	}
 	n.index++
 	c.ID, c.By, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, int64(n.index)
-	raw, err := directory.EncodeCommand(c)
+	raw, err := circlestate.EncodeCommand(c)
 	if err != nil {
-		return directory.Outcome{}, err
+		return circlestate.Outcome{}, err
 	}
-	if c, err = directory.DecodeCommand(raw); err != nil {
-		return directory.Outcome{}, err
+	if c, err = circlestate.DecodeCommand(raw); err != nil {
+		return circlestate.Outcome{}, err
 	}
 	return n.machine.Apply(n.state, n.index, c)
 }
 
-func (n *node) TakeOver(ctx context.Context, _ []ident.BoxID, sign func(directory.View) (roster.Change, error)) error {
+func (n *node) TakeOver(ctx context.Context, _ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	if n.refuse != nil {
 		return n.refuse
 	}
 	var change roster.Change
-	err := n.Directory(func(v directory.View) (err error) {
+	err := n.Directory(func(v circlestate.View) (err error) {
 		change, err = sign(v)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	out, err := n.Command(ctx, directory.Command{Takeover: &directory.Takeover{Change: change, Replica: 1000}})
-	if err == nil && out.Code != directory.Done {
+	out, err := n.Command(ctx, circlestate.Command{Takeover: &circlestate.Takeover{Change: change, Replica: 1000}})
+	if err == nil && out.Code != circlestate.Done {
 		err = errors.New(string(out.Code))
 	}
 	return err
 }
 
-func (w *world) placement(shard ident.ShardID) (p directory.Placement, ok bool) {
+func (w *world) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
 	w.t.Helper()
-	err := w.node.Directory(func(v directory.View) error {
+	err := w.node.Directory(func(v circlestate.View) error {
 		p, ok = v.Placement(shard)
 		return nil
 	})
@@ -98,12 +98,12 @@ func (w *world) placement(shard ident.ShardID) (p directory.Placement, ok bool) 
 	return p, ok
 }
 
-func (n *node) Found(ctx context.Context, f directory.Found) error {
+func (n *node) Found(ctx context.Context, f circlestate.Found) error {
 	n.mu.Lock()
 	n.state = kv.NewLayer(kv.Empty{})
 	n.mu.Unlock()
-	out, err := n.Command(ctx, directory.Command{Found: &f})
-	if err == nil && out.Code != directory.Done {
+	out, err := n.Command(ctx, circlestate.Command{Found: &f})
+	if err == nil && out.Code != circlestate.Done {
 		err = errors.New(string(out.Code))
 	}
 	return err
@@ -191,7 +191,7 @@ func (w *world) admitBox(house, box, keeper string) ident.BoxID {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if _, err := w.command(w.t.Context(), directory.Command{Admit: &directory.Admit{Change: change, Account: &acc, Space: space}}); err != nil {
+	if _, err := w.command(w.t.Context(), circlestate.Command{Admit: &circlestate.Admit{Change: change, Account: &acc, Space: space}}); err != nil {
 		w.t.Fatal(err)
 	}
 	return key.BoxID()

@@ -13,13 +13,13 @@ import (
 	"time"
 	"unicode"
 
-	"redhen/board/child"
+	"redhen/board/subprocess"
 )
 
 // supplicant is a wpa_supplicant that joins one network, and the talk with it
 // (wpa_supplicant's ctrl_interface.doxygen).
 type supplicant struct {
-	child   *child.Child
+	child   *subprocess.Child
 	events  net.Conn // what happens comes here
 	refused atomic.Bool
 	joined  atomic.Bool
@@ -50,7 +50,7 @@ func (h Helper) start(log *slog.Logger, iface string, n Network, country string)
 	if err := os.WriteFile(conf, text, 0o600); err != nil {
 		return nil, err
 	}
-	c, err := child.Start(log, h.Program, "-Dnl80211", "-i"+iface, "-c"+conf)
+	c, err := subprocess.Start(log, h.Program, "-Dnl80211", "-i"+iface, "-c"+conf)
 	if err != nil {
 		return nil, err
 	}

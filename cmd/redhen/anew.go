@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/words"
+	"redhen/appliance/i18n"
 )
 
 func (a *app) anewCommand() *cobra.Command {
@@ -13,7 +13,7 @@ func (a *app) anewCommand() *cobra.Command {
 			if err := a.box().Anew(cmd.Context()); err != nil {
 				return err
 			}
-			w := words.English()
+			w := i18n.English()
 			return a.done("%s %s", w.Say("stuck.command.done", "dir", a.state), w.Say("stuck.anew.then"))
 		},
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/install"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 	"redhen/provision/p2p/netaddr"
 )
 

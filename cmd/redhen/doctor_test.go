@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 )
 
 // A person reads why a house is not reached better, and what would help.

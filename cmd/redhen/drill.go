@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/drill"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) drillCommand() *cobra.Command {

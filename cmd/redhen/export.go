@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/site/draft"
-	"redhen/appliance/space"
-	"redhen/appliance/web/parcel"
-	"redhen/provision/alphabet"
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/web/zipstream"
+	"redhen/provision/text/collation"
 )
 
 func (a *app) exportCommand() *cobra.Command {
@@ -54,7 +54,7 @@ type export struct {
 	space            string
 	root             *os.Root
 	files, folders   int
-	patience         parcel.Patience
+	patience         zipstream.Patience
 	part             string      // the name of a file until it is whole
 	deep             []api.Entry // folders whose path would be too long in their place
 	renamed, missing []string    // a line each
@@ -84,7 +84,7 @@ const maxExportPath = 3500
 // target is a folder that is being written.
 type target struct {
 	path string
-	parcel.Names
+	zipstream.Names
 }
 
 // all writes what can be read and written. It fails only if it cannot begin, or ctx ends.
@@ -172,7 +172,7 @@ func (e *export) file(ctx context.Context, f api.Entry, into *target) (err error
 // place has something made under its name; where the disk refuses that, or takes it
 // for another one, under a mended name, or else a plain one.
 func (e *export) place(f api.Entry, into *target, create func(at string) error) (at string, err error) {
-	for try, name := range []string{f.Name, f.Name, parcel.Plain(f.Name)} {
+	for try, name := range []string{f.Name, f.Name, zipstream.Plain(f.Name)} {
 		if try > 0 {
 			name = into.Free(name)
 		}
@@ -185,7 +185,7 @@ func (e *export) place(f api.Entry, into *target, create func(at string) error) 
 		}
 	}
 	if lifted := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (lifted || filepath.Base(at) != f.Name) {
-		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", alphabet.Shown(f.Path), at))
+		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", collation.Shown(f.Path), at))
 	}
 	return at, err
 }
@@ -198,7 +198,7 @@ func mayCome(err error) bool {
 
 // miss notes what is lacking, in the box's own words or the disk's.
 func (e *export) miss(f api.Entry, err error) {
-	name, why := alphabet.Shown(f.Path), err.Error()
+	name, why := collation.Shown(f.Path), err.Error()
 	if f.Dir {
 		name += "/ and all in it"
 	}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/api"
-	"redhen/appliance/site"
-	"redhen/appliance/site/draft"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/frontend/api"
 )
 
 const startPage = `<!doctype html>

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {

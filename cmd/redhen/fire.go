@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/fire"
 )
 

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/update"
-	"redhen/appliance/words"
-	"redhen/images/card"
-	"redhen/images/flash"
-	"redhen/provision/onefile"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
+	"redhen/appliance/system/update"
+	"redhen/images/disk/card"
+	"redhen/images/disk/flash"
+	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 )
 
@@ -169,18 +169,18 @@ func (a *app) settings(f flashFlags) (seed.Seed, error) {
 	}
 	s, problems := seed.ParseRedhen(seed.Render(s))
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.Explain(words.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.Explain(i18n.English(), problems[0]))}
 	}
 	if f.settings == "" {
 		return s, nil
 	}
-	b, err := onefile.Read(f.settings, seed.MaxFile)
+	b, err := atomicfile.Read(f.settings, seed.MaxFile)
 	if err != nil {
 		return s, &usageError{fmt.Errorf("--settings: %w", err)}
 	}
 	file, problems := seed.ParseRedhen(b)
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.Explain(words.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.Explain(i18n.English(), problems[0]))}
 	}
 	return s.Over(file), nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/images/flash"
+	"redhen/appliance/frontend/api"
+	"redhen/images/disk/flash"
 )
 
 // giftFlags are the flags of redhen gift.

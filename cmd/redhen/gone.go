@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) goneCommand() *cobra.Command {

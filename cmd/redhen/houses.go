@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/status"
+	"redhen/appliance/health/status"
 )
 
 func (a *app) housesCommand() *cobra.Command {

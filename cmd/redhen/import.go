@@ -15,15 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/bring"
-	"redhen/appliance/bring/pile"
-	"redhen/appliance/space"
-	"redhen/appliance/words"
+	bring "redhen/appliance/feature/importer"
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 )
 
 func (a *app) importCommand() *cobra.Command {
-	i := &importer{app: a, w: words.English()}
+	i := &importer{app: a, w: i18n.English()}
 	var undo string
 	cmd := &cobra.Command{
 		Use: "import DIR|ZIP...", Short: "Bring in the photos of a disk, a Google Takeout or an iCloud export",
@@ -51,7 +51,7 @@ func (a *app) importCommand() *cobra.Command {
 // importer reads photos on this machine and sends them to the box, which may see no disks.
 type importer struct {
 	*app
-	w     *words.Words
+	w     *i18n.Words
 	space string
 	yes   bool
 	to    api.Photos
@@ -120,7 +120,7 @@ func (i *importer) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	cfg := bring.Config{Source: pile.Folder("/"), Names: paths, There: stays(paths), Store: i.to}
+	cfg := bring.Config{Source: sourcefs.Folder("/"), Names: paths, There: stays(paths), Store: i.to}
 	cfg.Tell = i.now(func(t bring.Tally, _ time.Duration) string { return bring.Counted(i.w, "bring.looked", t.Seen) })
 	plan, err := bring.Look(ctx, cfg)
 	if err != nil {
@@ -133,7 +133,7 @@ func (i *importer) run(ctx context.Context, args []string) error {
 	err = plan.Copy(ctx, cfg)
 	last, done := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // what came can be undone, however it ended
 	defer done()
-	report, unwritten := plan.Report(last, i.to, cmp.Or(words.Named(there.Language), i.w), title)
+	report, unwritten := plan.Report(last, i.to, cmp.Or(i18n.Named(there.Language), i.w), title)
 	if err = cmp.Or(err, unwritten); err != nil {
 		return i.trouble(err, plan.Tally)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/install"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/qr"
 )
 

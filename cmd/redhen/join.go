@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) joinCommand() *cobra.Command {

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/torch"
-	"redhen/appliance/words"
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 )
 
 func (a *app) keeperCommand() *cobra.Command {
@@ -77,14 +77,14 @@ func (a *app) keeperListCommand() *cobra.Command {
 	}
 }
 
-func printKeepers(out io.Writer, s torch.State) {
-	w := words.English()
+func printKeepers(out io.Writer, s handover.State) {
+	w := i18n.English()
 	for _, k := range s.Keepers {
-		fmt.Fprintf(out, "%s keeps %s, and %s.\n", k.Login, torch.Places(w, k.Boxes), k.Say(w))
+		fmt.Fprintf(out, "%s keeps %s, and %s.\n", k.Login, handover.Places(w, k.Boxes), k.Say(w))
 		switch k.Word.Step {
-		case torch.AtTheBox, torch.Ask:
+		case handover.AtTheBox, handover.Ask:
 			fmt.Fprintf(out, "  At their own box: redhen keeper regain --keeper %s\n", k.Login)
-		case torch.SetAgain:
+		case handover.SetAgain:
 			fmt.Fprintf(out, "  At their own box: redhen account password %s --reset\n", k.Login)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/preview"
+	"redhen/appliance/feature/thumbnail"
 )
 
 func main() {
@@ -27,8 +27,8 @@ func main() {
 
 // run carries one command out.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	if len(args) == 1 && args[0] == preview.Command { // for a box, not for people
-		return preview.Serve(stdin, stdout)
+	if len(args) == 1 && args[0] == thumbnail.Command { // for a box, not for people
+		return thumbnail.Serve(stdin, stdout)
 	}
 	a := &app{args: args, stdin: stdin, out: stdout, err: stderr}
 	root := a.rootCommand()

@@ -16,7 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func TestMain(m *testing.M) {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
-	"redhen/appliance/marriage"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) marryCommand() *cobra.Command {
@@ -91,7 +91,7 @@ func (a *app) agreeToMarry(ctx context.Context, m api.Marry) error {
 	return a.giveWord(ctx, *now.Brief, m, "You have agreed for your boxes. redhen merge tells how it stands.")
 }
 
-func (a *app) giveWord(ctx context.Context, brief marriage.Brief, m api.Marry, done string) (err error) {
+func (a *app) giveWord(ctx context.Context, brief circlemerge.Brief, m api.Marry, done string) (err error) {
 	tellMarriage(a.err, brief)
 	if m.Password, err = a.password("Password of " + m.Keeper); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (a *app) giveWord(ctx context.Context, brief marriage.Brief, m api.Marry, d
 	return a.doneUnless(a.box().Marry(ctx, m), done)
 }
 
-func tellMarriage(w io.Writer, b marriage.Brief) {
+func tellMarriage(w io.Writer, b circlemerge.Brief) {
 	fmt.Fprintf(w, "%s\n%s\n\n%s\n\nWhat cannot come along:\n%s\n\n", b.Head, b.There, strings.Join(slices.Concat(b.Happens, b.Names), "\n"), strings.Join(b.Behind, "\n"))
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/domain"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/public/domain"
 )
 
 func (a *app) nameCommand() *cobra.Command {

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"os"
 
-	"redhen/appliance/api"
-	"redhen/appliance/giftcard"
-	"redhen/appliance/words"
+	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/provision/seed"
 )
 
@@ -39,7 +39,7 @@ func newPaper(s *seed.Seed, file string) (p paper, err error) {
 	if len(s.Wifi) > 0 {
 		card.Wifi = s.Wifi[0].SSID
 	}
-	page, err := giftcard.HTML(card, words.English())
+	page, err := giftcard.HTML(card, i18n.English())
 	return paper{file, string(page), code}, err
 }
 

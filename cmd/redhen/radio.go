@@ -6,9 +6,9 @@ import (
 	"os"
 
 	"redhen/appliance"
-	"redhen/board/stick"
+	"redhen/board/usbwatch"
 	"redhen/board/wifi"
-	"redhen/board/wifi/setup"
+	"redhen/board/wifi/hotspot"
 )
 
 // Where an image has what joins networks and opens one. What is not there is done without.
@@ -25,15 +25,15 @@ func radio(log *slog.Logger) *appliance.Wifi {
 		return wifi.OpenRadio(wifi.Helper{Program: supplicantProgram, Dir: radioDir}, log)
 	}}
 	w.Sticks = func(ctx context.Context, take func(string)) error {
-		return stick.Watch(ctx, stick.Config{Root: os.DirFS("/"), Take: take, Mount: stick.MountFAT(stick.Dir), Dir: stick.Dir, Logger: log})
+		return usbwatch.Watch(ctx, usbwatch.Config{Root: os.DirFS("/"), Take: take, Mount: usbwatch.MountFAT(usbwatch.Dir), Dir: usbwatch.Dir, Logger: log})
 	}
 	if isThere(dhcpProgram) {
 		w.Address = func(iface string) func(context.Context) error { return wifi.Lease(dhcpProgram, iface, log) }
 	}
 	if isThere(hostapdProgram) {
-		w.Setup = func(c setup.Config) wifi.Hotspot {
+		w.Setup = func(c hotspot.Config) wifi.Hotspot {
 			c.Program, c.Dir = hostapdProgram, radioDir
-			return setup.New(c)
+			return hotspot.New(c)
 		}
 	}
 	return w

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance"
-	"redhen/appliance/relay"
+	"redhen/appliance/public/relay"
 	"redhen/provision/ident"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"redhen/appliance/relay"
+	"redhen/appliance/public/relay"
 )
 
 // Rule: a relay takes visitors at 443 and 80 by itself; port 80 is nothing without 443.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) renameCommand() *cobra.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/restore"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/restore"
 	"redhen/provision/statedir"
 )
 
@@ -25,7 +25,7 @@ func (a *app) restoredCommand() *cobra.Command {
 					err = restore.MarkStopped(a.state)
 				}
 			}
-			return a.doneUnless(err, words.English().Say("restored.done"))
+			return a.doneUnless(err, i18n.English().Say("restored.done"))
 		},
 	}
 }

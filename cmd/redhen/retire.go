@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/words"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 )
 
 func (a *app) retireCommand() *cobra.Command {
@@ -28,7 +28,7 @@ func (a *app) retireCommand() *cobra.Command {
 				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which is to leave for good")}
 			}
 			if r, err := a.box().Status(cmd.Context()); err == nil && !a.json {
-				if warning := r.IfLeft(words.English()); warning != "" {
+				if warning := r.IfLeft(i18n.English()); warning != "" {
 					fmt.Fprintln(a.out, warning)
 				}
 			}

@@ -5,7 +5,7 @@ package main
 import (
 	"testing"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 // TestWhatIsLeftWhenABoxLeaves: nothing is told by a zero.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
 	"redhen/appliance/circle"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 )
 
 func (a *app) roomCommand() *cobra.Command {

@@ -17,17 +17,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance"
-	"redhen/appliance/api"
-	"redhen/appliance/stuck"
-	"redhen/appliance/update"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/update"
 	"redhen/board"
 	"redhen/board/clock"
 	"redhen/board/panel"
-	"redhen/cmd/redhen/heap"
+	"redhen/cmd/redhen/memtrim"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
-	"redhen/raftnode/raftlog"
+	"redhen/raftnode/storage/raftlog"
 )
 
 // runFlags are the flags of redhen run.
@@ -153,8 +153,8 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 		cfg.Panel, off = openPanel(cfg.Logger)
 		defer off()
 	}
-	heap.SetLimit()
-	go heap.Trim(ctx)
+	memtrim.SetLimit()
+	go memtrim.Trim(ctx)
 	return a.serve(ctx, cfg, f)
 }
 
@@ -252,7 +252,7 @@ func openWords(err error, f runFlags) error {
 	}
 	switch {
 	case errors.Is(err, appliance.ErrTooOld):
-		return api.StuckError(stuck.Reason{Code: stuck.TooOld})
+		return api.StuckError(degraded.Reason{Code: degraded.TooOld})
 	case errors.Is(err, statedir.ErrInUse):
 		return say("in-use", "A box runs on this state directory already. Nothing was changed. Use that one, or name another directory with --state.")
 	case errors.Is(err, p2p.ErrPortTaken):

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 )
 
 func (a *app) unsentCommand() *cobra.Command {

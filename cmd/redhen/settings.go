@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/words"
-	"redhen/provision/onefile"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
+	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 )
 
@@ -32,14 +32,14 @@ func (a *app) settingsCommand() *cobra.Command {
 }
 
 func (a *app) showSettings(file string, secrets bool) error {
-	b, err := onefile.Read(file, seed.MaxFile+1)
+	b, err := atomicfile.Read(file, seed.MaxFile+1)
 	if err != nil {
 		return &usageError{err}
 	}
 	s, problems := seed.Parse(filepath.Base(file), b)
 	told, lost := understood{Problems: []string{}}, 0
 	for _, p := range problems {
-		told.Problems = append(told.Problems, firstboot.Explain(words.English(), p))
+		told.Problems = append(told.Problems, firstboot.Explain(i18n.English(), p))
 		if p.Broken {
 			lost++
 		}

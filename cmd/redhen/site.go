@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
-	"redhen/provision/alphabet"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/provision/text/collation"
 )
 
 // siteOrder is what redhen site is asked to do.
@@ -104,7 +104,7 @@ func (o *siteOrder) publish(ctx context.Context) (api.Published, error) {
 	}
 	done, err := o.box().PublishFolder(ctx, o.name, o.as, os.DirFS(o.from))
 	if unread, ok := errors.AsType[*fs.PathError](err); ok {
-		err = &api.Error{Code: api.CodeFiles, Sentence: fmt.Sprintf("%s cannot be read (%v). Nothing was published. Mend it or take it out of the folder, then try again.", alphabet.Shown(unread.Path), unread.Err)}
+		err = &api.Error{Code: api.CodeFiles, Sentence: fmt.Sprintf("%s cannot be read (%v). Nothing was published. Mend it or take it out of the folder, then try again.", collation.Shown(unread.Path), unread.Err)}
 	}
 	return done, err
 }
@@ -129,7 +129,7 @@ func (o *siteOrder) list(ctx context.Context) error {
 		}
 		table, at := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), o.pages(ctx)
 		for _, s := range all {
-			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, alphabet.Shown(s.Title), audienceInWords(s.For), strings.Join(s.Makers, ", "), at+s.Path)
+			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, collation.Shown(s.Title), audienceInWords(s.For), strings.Join(s.Makers, ", "), at+s.Path)
 		}
 		table.Flush()
 	})
@@ -149,7 +149,7 @@ func printPublished(w io.Writer, p api.Published, undo bool) {
 		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", plural(p.Records, "record"))
 	}
 	if len(p.LeftOut) > 0 {
-		fmt.Fprintf(w, "Left out: %s.\n", alphabet.Shown(strings.Join(p.LeftOut, ", ")))
+		fmt.Fprintf(w, "Left out: %s.\n", collation.Shown(strings.Join(p.LeftOut, ", ")))
 	}
 	if !p.Front && p.Files > 0 {
 		fmt.Fprintln(w, "It has no front page: that is a file index.html or index.md.")

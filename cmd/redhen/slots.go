@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"redhen/appliance/update"
+	"redhen/appliance/system/update"
 	"redhen/images/layout"
-	"redhen/images/slot"
+	"redhen/images/update/slot"
 )
 
 // slots returns where this computer has its slots, nil when the box is not the one

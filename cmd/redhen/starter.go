@@ -10,16 +10,16 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/update"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/system/update"
 	"redhen/images/layout"
-	"redhen/images/program"
+	"redhen/images/update/selfupdate"
 )
 
 // releases returns where a box on an ordinary Linux has its releases; nil when this program
 // trusts nobody's. The box runs all the same: better without updates than not at all.
 func (a *app) releases(log *slog.Logger) *update.Config {
-	s, err := program.ReadStamp(program.Self)
+	s, err := selfupdate.ReadStamp(selfupdate.Self)
 	if err == nil && len(s.Keys) == 0 {
 		err = errors.New("the program knows no key that signs releases")
 	}
@@ -27,20 +27,20 @@ func (a *app) releases(log *slog.Logger) *update.Config {
 		log.Warn("this box takes no updates", "err", err)
 		return nil
 	}
-	return &update.Config{System: program.FolderOf(a.state, s.Number), Running: s.About, Keys: s.Keys}
+	return &update.Config{System: selfupdate.FolderOf(a.state, s.Number), Running: s.About, Keys: s.Keys}
 }
 
 // start runs the box in a child process: this program, whose release has a number, or a later one.
 func (a *app) start(ctx context.Context, number uint64, log *slog.Logger) error {
-	if err := program.CheckOwner(a.state); err != nil {
+	if err := selfupdate.CheckOwner(a.state); err != nil {
 		return &api.Error{Code: "not-allowed", Sentence: fmt.Sprintf("No program is run from %s: %v. Nothing was changed. Run the box as the user whose directory that is.", a.state, err)}
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("start the box: %w", err)
 	}
-	return program.Starter{
-		Folder: program.FolderOf(a.state, number), Installed: self, Patience: layout.Patience, Log: log, Start: a.runChild,
+	return selfupdate.Starter{
+		Folder: selfupdate.FolderOf(a.state, number), Installed: self, Patience: layout.Patience, Log: log, Start: a.runChild,
 	}.Run(ctx)
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"redhen/appliance/api"
-	"redhen/appliance/firstboot"
-	"redhen/appliance/status"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/firstboot"
 )
 
 func (a *app) statusCommand() *cobra.Command {

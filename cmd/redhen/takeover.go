@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) takeoverCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/api"
+	"redhen/appliance/frontend/api"
 )
 
 func (a *app) updateCommand() *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/images/layout"
-	"redhen/images/program"
+	"redhen/images/update/selfupdate"
 )
 
 // addVersionFlag gives a command --version. The text is made on demand, because reading the
@@ -20,7 +20,7 @@ func addVersionFlag(cmd *cobra.Command) {
 // versionText names the release of this program and the highest format level that it reads.
 func versionText() string {
 	release := "development build"
-	if stamp, err := program.ReadStamp(program.Self); err == nil {
+	if stamp, err := selfupdate.ReadStamp(selfupdate.Self); err == nil {
 		release = stamp.Release
 	}
 	return fmt.Sprintf("redhen %s (format level %d)", release, layout.Level)

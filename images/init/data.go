@@ -10,7 +10,7 @@ import (
 	"time"
 	"unsafe"
 
-	"redhen/images/datapart"
+	"redhen/images/disk/datapart"
 	"redhen/images/layout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"redhen/images/datadisk"
-	"redhen/images/datapart"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/datapart"
 	"redhen/images/layout"
 )
 

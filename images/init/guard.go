@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
-	"redhen/images/slot"
+	"redhen/images/update/slot"
 )
 
 // guard restarts a box whose slot is on trial and was not confirmed in time; the boot

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
-	"redhen/images/slot"
+	"redhen/images/update/slot"
 )
 
 // loader is a boot loader that remembers.

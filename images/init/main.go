@@ -14,7 +14,7 @@ import (
 
 	"github.com/gokrazy/gokrazy"
 
-	"redhen/board/driver"
+	"redhen/board/kmod"
 	"redhen/images/layout"
 )
 
@@ -26,7 +26,7 @@ const (
 )
 
 func main() {
-	if asked, err := driver.AsModprobe(os.Args[1:]); asked {
+	if asked, err := kmod.AsModprobe(os.Args[1:]); asked {
 		if err != nil {
 			os.Exit(1) // most of what the kernel asks for is built in, or for other machines
 		}
@@ -78,11 +78,11 @@ func main() {
 // gets them from this program. Firmware that no image has is taken from the FAT, where
 // people can put it.
 func loadDrivers() {
-	if err := errors.Join(driver.Register(self), driver.FirmwareFrom(layout.BootDir+"/firmware")); err != nil {
+	if err := errors.Join(kmod.Register(self), kmod.FirmwareFrom(layout.BootDir+"/firmware")); err != nil {
 		log.Print(err)
 	}
-	for _, name := range driver.Wifi() {
-		if err := driver.Load(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, name := range kmod.Wifi() {
+		if err := kmod.Load(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Print(err)
 		}
 	}

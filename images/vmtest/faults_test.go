@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"redhen/board/panel"
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 )
 

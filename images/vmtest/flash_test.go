@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 	"redhen/provision/qr"
 	"redhen/provision/seed"

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 	"redhen/provision/seed"
 	"redhen/provision/ticket"

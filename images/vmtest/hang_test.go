@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/bake"
+	"redhen/images/build"
 	"redhen/images/layout"
 )
 
@@ -21,10 +21,10 @@ func TestAHangIsEnded(t *testing.T) {
 	c := config(layout.AMD64, u.dir)
 	c.Plain, c.Program = true, u.build("deaf")
 	root, img, disk := filepath.Join(u.dir, "root"), filepath.Join(u.dir, "img"), filepath.Join(u.dir, "disk")
-	if err := bake.Root(t.Context(), c, u.copied("deaf"), root); err != nil {
+	if err := build.Root(t.Context(), c, u.copied("deaf"), root); err != nil {
 		t.Fatal(err)
 	}
-	if err := bake.Assemble(t.Context(), c, root, img); err != nil {
+	if err := build.Assemble(t.Context(), c, root, img); err != nil {
 		t.Fatal(err)
 	}
 	if err := Card(img, disk, cardSize); err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
-	"redhen/images/program"
+	"redhen/images/update/selfupdate"
 )
 
 // TestAnInstalledBoxIsInTheCircle has an ordinary Debian, on which redhen is installed by
@@ -94,7 +94,7 @@ func debian(t *testing.T) (disk string) {
 	}
 	root, disk := filepath.Join(t.TempDir(), "root"), filepath.Join(t.TempDir(), "disk")
 	must(t, exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,udev", "bookworm", root))
-	if _, err := program.Unpack(image(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
+	if _, err := selfupdate.Unpack(image(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{

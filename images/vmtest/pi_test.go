@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 )
 

@@ -140,7 +140,7 @@ func (p *person) arrivesInABrowser(code string) (photo []byte) {
 		p.t.Fatal(err)
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
-	// No multicast leaves QEMU's network: that the box answers to its names is shown in cmd/redhen/homes.
+	// No multicast leaves QEMU's network: that the box answers to its names is shown in cmd/redhen/e2e/homenet.
 	ctx := browser(p.t, chromedp.Flag("host-resolver-rules", "MAP *.local "+home.Host))
 	if err := chromedp.Do(ctx); err != nil {
 		p.t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/bake"
+	"redhen/images/build"
 	"redhen/images/layout"
 )
 
@@ -49,7 +49,7 @@ func TestACardOfTheFirstReleaseComesAlong(t *testing.T) {
 	u, module := updates{t: t, dir: t.TempDir()}, t.TempDir()
 	must(t, exec.Command("git", "clone", "--quiet", "--no-checkout", "../..", module))
 	must(t, exec.Command("git", "-C", module, "checkout", "--quiet", firstRelease))
-	number, _, err := bake.LastCommit(t.Context(), module)
+	number, _, err := build.LastCommit(t.Context(), module)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestACardOfTheFirstReleaseComesAlong(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.bakery(module, "-trust", u.keyFile("PUBLIC KEY", der))
-	m := u.boxWith(bake.Image(u.dir, u.of()))
+	m := u.boxWith(build.Image(u.dir, u.of()))
 	u.takes(m, "one", number-testNumber+1, layout.B)
 	until(t, m, "its circle has the level of this release", func() bool {
 		var box struct{ Agreed uint64 }

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/bake"
+	"redhen/images/build"
 	"redhen/images/layout"
 	"redhen/provision/testtier"
 )
@@ -45,8 +45,8 @@ func signer() ed25519.PrivateKey {
 
 // config is how the tests bake. The smoke alone, which everybody waits for, goes without
 // what it does not look at.
-func config(b layout.Board, out string) bake.Config {
-	return bake.Config{Board: b, Module: "../..", Out: out, Release: "test", Number: testNumber, Key: signer(), Plain: !testtier.Night}
+func config(b layout.Board, out string) build.Config {
+	return build.Config{Board: b, Module: "../..", Out: out, Release: "test", Number: testNumber, Key: signer(), Plain: !testtier.Night}
 }
 
 // oven is what was baked in a run of the tests, below one folder.
@@ -108,7 +108,7 @@ func tree(t *testing.T, b layout.Board) string {
 	baked.mu.Lock()
 	defer baked.mu.Unlock()
 	return baked.once(t, baked.trees, b, "tree", func(path string) error {
-		return bake.Tree(t.Context(), config(b, filepath.Dir(path)), path)
+		return build.Tree(t.Context(), config(b, filepath.Dir(path)), path)
 	})
 }
 
@@ -120,10 +120,10 @@ func image(t *testing.T, b layout.Board) string {
 	defer baked.mu.Unlock()
 	return baked.once(t, baked.images, b, "img", func(path string) error {
 		c, root := config(b, filepath.Dir(path)), path+".root"
-		if err := bake.Root(t.Context(), c, from, root); err != nil {
+		if err := build.Root(t.Context(), c, from, root); err != nil {
 			return err
 		}
-		return bake.Assemble(t.Context(), c, root, path)
+		return build.Assemble(t.Context(), c, root, path)
 	})
 }
 

@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
-	"redhen/images/bake"
-	"redhen/images/bundle"
-	"redhen/images/card"
+	"redhen/images/build"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
+	"redhen/images/update/bundle"
 )
 
 // updates are the update files of the tests, by name.
@@ -47,10 +47,10 @@ func (u updates) make(name string, number uint64, program string, patience time.
 		c.Program = u.build(program)
 	}
 	root, file := filepath.Join(u.dir, name+".root"), filepath.Join(u.dir, name+".update")
-	if err := bake.Root(u.t.Context(), c, copied, root); err != nil {
+	if err := build.Root(u.t.Context(), c, copied, root); err != nil {
 		u.t.Fatal(err)
 	}
-	if err := bake.Pack(u.t.Context(), c, root, file); err != nil {
+	if err := build.Pack(u.t.Context(), c, root, file); err != nil {
 		u.t.Fatal(err)
 	}
 	b, err := os.ReadFile(file)
@@ -68,7 +68,7 @@ func (u updates) released(name string) []byte {
 		u.t.Fatal(err)
 	}
 	u.bakery("../..", "-key", u.keyFile("PRIVATE KEY", der), "-release", name, "-stale")
-	b, err := os.ReadFile(bake.Update(u.dir, u.of()))
+	b, err := os.ReadFile(build.Update(u.dir, u.of()))
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -78,7 +78,11 @@ func (u updates) released(name string) []byte {
 // bakery runs the command that makes images, in the folder of a go.mod.
 func (u updates) bakery(module string, flags ...string) {
 	u.t.Helper()
-	cmd := exec.Command("go", append([]string{"run", "./images/bakery", "-boards", string(u.of()), "-out", u.dir}, flags...)...)
+	command := "./images/build/mkimage"
+	if _, err := os.Stat(filepath.Join(module, command)); err != nil {
+		command = "./images/bakery" // in earlier releases
+	}
+	cmd := exec.Command("go", append([]string{"run", command, "-boards", string(u.of()), "-out", u.dir}, flags...)...)
 	cmd.Dir = module
 	must(u.t, cmd)
 }

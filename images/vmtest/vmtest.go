@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"time"
 
-	"redhen/images/card"
+	"redhen/images/disk/card"
 	"redhen/images/layout"
 )
 

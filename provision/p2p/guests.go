@@ -14,7 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
-	"redhen/provision/p2p/rental"
+	"redhen/provision/p2p/relayauth"
 )
 
 // guests decides who may connect: the one place that the connection gater, the
@@ -27,7 +27,7 @@ import (
 //     they may want to reach through us.
 type guests struct {
 	self       ident.BoxID
-	rent       *rental.Rental                               // nil: this is no relay that is rented
+	rent       *relayauth.Rental                            // nil: this is no relay that is rented
 	doors      func(member ident.BoxID, now time.Time) bool // is that member's door open?
 	turnedAway func(ident.BoxID)                            // hears of those who came and were refused
 	serving    atomic.Bool                                  // the handlers are in place

@@ -16,7 +16,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/rendezvous"
+	"redhen/provision/p2p/rendezvous"
 )
 
 // The last rung: while no member can be reached from outside, or an invite is out,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/discovery/mdns"
+
 	"redhen/provision/p2p/localname"
 	"redhen/provision/p2p/netaddr"
 )

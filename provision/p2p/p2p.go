@@ -24,7 +24,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/portmap"
-	"redhen/provision/p2p/rental"
+	"redhen/provision/p2p/relayauth"
 )
 
 // MaxMembers is the largest number of boxes in a circle.
@@ -198,7 +198,7 @@ func New(cfg Config) (*Host, error) {
 	h.guests, h.rung = newGuests(h.self), newRung(cfg.Strangers)
 	h.rents = rents{held: map[addrbook.Rented]time.Time{}, next: map[addrbook.Rented]time.Time{}, told: map[addrbook.Rented]string{}, news: make(chan struct{}, 1)}
 	if cfg.RelayFor != nil {
-		h.guests.rent = rental.New(cfg.RelayFor, cfg.RelayDaily)
+		h.guests.rent = relayauth.New(cfg.RelayFor, cfg.RelayDaily)
 	}
 	var err error
 	if h.book, err = addrbook.Open(cfg.Dir, cfg.Key, cfg.Logger); err != nil {

@@ -14,7 +14,7 @@ import (
 	relayproto "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/rental"
+	"redhen/provision/p2p/relayauth"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -27,7 +27,7 @@ const (
 	chainProtocol = "/redhen/chain/1"
 	namesProtocol = "/redhen/names/1"
 	maxChain      = wire.MaxFrame
-	maxNames      = rental.MaxNames * 256 // bytes
+	maxNames      = relayauth.MaxNames * 256 // bytes
 	chainPatience = 20 * time.Second
 	unknownStays  = 15 * time.Second // who has not shown a chain by then has no business here
 )
@@ -37,7 +37,7 @@ type chainAnswer struct {
 }
 
 // Tenants returns the circles that a relay serves, none for a box.
-func (h *Host) Tenants() []rental.Circle {
+func (h *Host) Tenants() []relayauth.Circle {
 	if h.guests.rent == nil {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (h *Host) readChain(_ context.Context, from ident.BoxID, s Stream) {
 	var chain [][]byte
 	err := wire.Read(s, maxChain, &chain)
 	if err == nil && len(chain) > roster.MaxChanges {
-		err = rental.ErrNotAllowed
+		err = relayauth.ErrNotAllowed
 	}
 	if err == nil {
 		err = r.Learn(chain)
@@ -126,7 +126,7 @@ var errSpent = errors.New("the circle has used up its day")
 // boxes send each other does, and ends with the circle's day.
 type metered struct {
 	Stream
-	rent *rental.Rental
+	rent *relayauth.Rental
 	box  ident.BoxID
 }
 
@@ -180,7 +180,7 @@ func isCircuit(p protocol.ID) bool {
 
 // passed counts what a relay passes on: each byte is sent on once, to one box. It wants
 // to know nothing else.
-type passed struct{ rent *rental.Rental }
+type passed struct{ rent *relayauth.Rental }
 
 var _ metrics.Reporter = passed{}
 

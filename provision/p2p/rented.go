@@ -16,7 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/rental"
+	"redhen/provision/p2p/relayauth"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -140,7 +140,7 @@ func (h *Host) rent(ctx context.Context, r addrbook.Rented, chain [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	until, err := h.tryRent(ctx, r, chain)
-	if errors.Is(err, rental.ErrNotAllowed) {
+	if errors.Is(err, relayauth.ErrNotAllowed) {
 		until, err = h.rentOld(ctx, r, chain)
 	}
 	h.mu.Lock()
@@ -168,7 +168,7 @@ func (h *Host) rentOld(ctx context.Context, r addrbook.Rented, chain [][]byte) (
 		return err == nil && c.Level() > 1
 	})
 	if end < 0 {
-		return time.Time{}, rental.ErrNotAllowed
+		return time.Time{}, relayauth.ErrNotAllowed
 	}
 	until, err := h.tryRent(ctx, r, chain[:end])
 	if err == nil {
@@ -196,7 +196,7 @@ func (h *Host) tryRent(ctx context.Context, r addrbook.Rented, chain [][]byte) (
 		return until, err
 	}
 	if !a.Known {
-		return until, rental.ErrNotAllowed
+		return until, relayauth.ErrNotAllowed
 	}
 	return h.reserve(ctx, info)
 }
@@ -223,7 +223,7 @@ func (h *Host) tellNames(ctx context.Context, r addrbook.Rented) {
 	if err != nil {
 		h.log.Info("relay brings no visitors", "relay", r.Box.Short(), "err", err)
 	}
-	if err == nil || errors.Is(err, rental.ErrBadNames) || errors.Is(err, msmux.ErrNotSupported[protocol.ID]{}) {
+	if err == nil || errors.Is(err, relayauth.ErrBadNames) || errors.Is(err, msmux.ErrNotSupported[protocol.ID]{}) {
 		h.mu.Lock()
 		h.rents.told[r] = all
 		h.mu.Unlock()
@@ -247,7 +247,7 @@ func (h *Host) tryTellNames(ctx context.Context, r addrbook.Rented, names []stri
 		return err
 	}
 	if !a.OK {
-		return rental.ErrBadNames
+		return relayauth.ErrBadNames
 	}
 	return nil
 }

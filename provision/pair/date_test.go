@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 const year = 365 * 24 * time.Hour

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )

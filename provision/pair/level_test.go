@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p"
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 func handOn(s p2p.Stream) error {

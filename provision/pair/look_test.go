@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/provision/p2ptest"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // TestLookingAtATicketChangesNothing: a box that is about to join learns where the ticket

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -104,7 +104,7 @@ func openBook(dir string, log *slog.Logger) *book {
 		return b
 	}
 	b.path = filepath.Join(dir, statedir.Tickets)
-	raw, err := onefile.Kept(b.path, maxTicketFile)
+	raw, err := atomicfile.Kept(b.path, maxTicketFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b
 	}
@@ -154,7 +154,7 @@ func (b *book) move(by int64) error {
 // keep replaces all tickets, on disk first.
 func (b *book) keep(next map[string]stored) error {
 	if b.path != "" {
-		if err := onefile.Keep(b.path, wire.MustMarshal(sorted(next))); err != nil {
+		if err := atomicfile.Keep(b.path, wire.MustMarshal(sorted(next))); err != nil {
 			return fmt.Errorf("keep ticket: %w", err)
 		}
 	}

@@ -8,16 +8,16 @@ import (
 	"github.com/makiuchi-d/gozxing"
 	"github.com/makiuchi-d/gozxing/qrcode"
 
-	"redhen/provision/picture"
+	"redhen/provision/safeimage"
 )
 
 // MaxBytes is how large a photo may be.
-const MaxBytes = picture.MaxBytes
+const MaxBytes = safeimage.MaxBytes
 
 // What Decode refuses.
 var (
-	ErrTooLarge = picture.ErrTooLarge
-	ErrFormat   = picture.ErrFormat
+	ErrTooLarge = safeimage.ErrTooLarge
+	ErrFormat   = safeimage.ErrFormat
 	ErrNoCode   = errors.New("no QR code found in the picture")
 )
 
@@ -32,7 +32,7 @@ func Decode(r io.Reader) (string, error) {
 	if len(b) > MaxBytes {
 		return "", fmt.Errorf("%w: over %d MB", ErrTooLarge, MaxBytes>>20)
 	}
-	img, err := picture.Decode(b)
+	img, err := safeimage.Decode(b)
 	if err != nil {
 		return "", err
 	}

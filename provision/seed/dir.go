@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"redhen/provision/onefile"
+	"redhen/provision/atomicfile"
 )
 
 // Dir is a mounted FAT partition, or any folder, as a Folder. Links that lead out of
@@ -79,7 +79,7 @@ type Path string
 var _ Store = Path("")
 
 // Load implements Store.
-func (p Path) Load() ([]byte, error) { return onefile.Kept(string(p), 4*MaxFile) }
+func (p Path) Load() ([]byte, error) { return atomicfile.Kept(string(p), 4*MaxFile) }
 
 // Save implements Store.
-func (p Path) Save(content []byte) error { return onefile.Keep(string(p), content) }
+func (p Path) Save(content []byte) error { return atomicfile.Keep(string(p), content) }

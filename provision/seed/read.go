@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"redhen/provision/coding"
+	"redhen/provision/text/charset"
 )
 
 // source is one file that a card may carry.
@@ -128,7 +128,7 @@ func isDocument(text []byte) bool {
 
 // decode reads a text that is no UTF-8, and notes the lines that may be read otherwise.
 func decode(b []byte, p *problems) []byte {
-	c := coding.Of(b)
+	c := charset.Of(b)
 	text := c.Read(b)
 	if !strings.HasPrefix(c.Name, "utf-") {
 		p.doubt = map[int]bool{}

@@ -22,8 +22,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"redhen/provision/ident"
-	"redhen/provision/letters"
 	"redhen/provision/roster"
+	"redhen/provision/text/translit"
 	"redhen/provision/ticket"
 )
 
@@ -234,7 +234,7 @@ var (
 func checkLogin(s string) (string, Code) {
 	s = strings.TrimSpace(s)
 	if login := strings.ToLower(s); !loginShape().MatchString(login) {
-		s = letters.Login(s)
+		s = translit.Login(s)
 	}
 	s = strings.ToLower(s)
 	if !loginShape().MatchString(s) {

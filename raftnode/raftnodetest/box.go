@@ -13,9 +13,9 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/chunk"
-	"redhen/raftnode/raftlog"
-	"redhen/raftnode/vfs"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/raftlog"
+	"redhen/raftnode/storage/vfs"
 )
 
 // Box is one box; its fields stay when it crashes and restarts.

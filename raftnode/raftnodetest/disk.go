@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"redhen/provision/statedir"
-	"redhen/raftnode/vfs"
-	"redhen/raftnode/vfs/vfstest"
+	"redhen/raftnode/storage/vfs"
+	"redhen/raftnode/storage/vfs/vfstest"
 )
 
 // Disk is the disk of one box, in memory but for the state files, which bbolt maps and

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // named returns the boxes that a command names.

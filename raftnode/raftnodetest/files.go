@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/catalog"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // Put writes a file, over what this box sees at the path.

@@ -9,9 +9,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
-	"redhen/raftnode/manifest"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
 )
 
 const (

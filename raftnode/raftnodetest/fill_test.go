@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/kv"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
 )
 
 // Rule: a filled state is at the entry that it was at, and has each file under its name.

@@ -5,22 +5,22 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Reads has the box tell the circle which level of formats it reads. One that has not is of the first.
 func (b *Box) Reads(ctx context.Context, level uint64) error {
-	return b.Set(ctx, func(s *directory.BoxSettings) { s.Reads = level })
+	return b.Set(ctx, func(s *circlestate.BoxSettings) { s.Reads = level })
 }
 
 // Set changes the settings of the box.
-func (b *Box) Set(ctx context.Context, change func(*directory.BoxSettings)) error {
+func (b *Box) Set(ctx context.Context, change func(*circlestate.BoxSettings)) error {
 	n, err := b.Running()
 	if err != nil {
 		return err
 	}
-	var set directory.SetBox
-	err = n.Directory(func(v directory.View) error {
+	var set circlestate.SetBox
+	err = n.Directory(func(v circlestate.View) error {
 		set.Settings = v.BoxSettings(b.Key.BoxID())
 		return nil
 	})
@@ -28,8 +28,8 @@ func (b *Box) Set(ctx context.Context, change func(*directory.BoxSettings)) erro
 		return err
 	}
 	change(&set.Settings)
-	out, err := n.Command(ctx, directory.Command{SetBox: &set})
-	if err == nil && out.Code != directory.Done {
+	out, err := n.Command(ctx, circlestate.Command{SetBox: &set})
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("settings of %s: %s", b.Name, out.Code)
 	}
 	return err

@@ -8,13 +8,13 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Standing is what the records at the box say of a box; zero while it is down.
 func (b *Box) Standing(of *Box) (box roster.Box) {
 	if n, err := b.Running(); err == nil {
-		_ = n.Directory(func(v directory.View) error { // without a circle nothing is known
+		_ = n.Directory(func(v circlestate.View) error { // without a circle nothing is known
 			box, _ = v.Roster().Box(of.Key.BoxID())
 			return nil
 		})
@@ -39,7 +39,7 @@ func (b *Box) SignParting(ctx context.Context, going, signers []*Box) error {
 		return err
 	}
 	body := roster.PartBody{Own: slices.Contains(going, signers[0]), Time: 6}
-	err = n.Directory(func(v directory.View) error {
+	err = n.Directory(func(v circlestate.View) error {
 		body.Circle, body.Boxes = v.Roster().Circle(), lost(v.Roster(), going)
 		return nil
 	})
@@ -50,8 +50,8 @@ func (b *Box) SignParting(ctx context.Context, going, signers []*Box) error {
 	for _, s := range signers {
 		keys = append(keys, s.Keeper)
 	}
-	out, err := n.Command(ctx, directory.Command{Petition: &directory.SignPetition{Change: roster.NewPart(body, keys...)}})
-	if err == nil && (out.Code != directory.Waiting || out.Needs > 0) {
+	out, err := n.Command(ctx, circlestate.Command{Petition: &circlestate.SignPetition{Change: roster.NewPart(body, keys...)}})
+	if err == nil && (out.Code != circlestate.Waiting || out.Needs > 0) {
 		err = fmt.Errorf("parting at %s: %q, %d more keepers", b.Name, out.Code, out.Needs)
 	}
 	return err
@@ -63,7 +63,7 @@ func (b *Box) Refound(ctx context.Context, with ...*Box) error {
 	if err != nil {
 		return err
 	}
-	return n.Refound(ctx, func(v directory.View) (roster.Change, error) {
+	return n.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		return roster.NewRefound(roster.RefoundBody{
 			Circle: r.Circle(), Box: b.Key.BoxID(), Head: r.Head(), CircleName: "Our Own", With: lost(r, with), Time: 7, Nonce: roster.NewNonce(),
@@ -79,8 +79,8 @@ func (b *Box) MoveTo(ctx context.Context, to *Box) error {
 	if err = cmp.Or(err, err2); err != nil {
 		return err
 	}
-	var p directory.Placement
-	err = there.Directory(func(v directory.View) error {
+	var p circlestate.Placement
+	err = there.Directory(func(v circlestate.View) error {
 		p, _ = v.Placement(ident.CircleShard)
 		return nil
 	})
@@ -96,7 +96,7 @@ func (b *Box) MoveTo(ctx context.Context, to *Box) error {
 // CircleID is the circle that the records at the box are of; empty while it is down.
 func (b *Box) CircleID() (id ident.CircleID) {
 	if n, err := b.Running(); err == nil {
-		_ = n.Directory(func(v directory.View) error { // without a circle there is none
+		_ = n.Directory(func(v circlestate.View) error { // without a circle there is none
 			id = v.Roster().Circle()
 			return nil
 		})

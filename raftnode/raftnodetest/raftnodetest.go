@@ -20,9 +20,9 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/raftnodetest/seeded"
-	"redhen/raftnode/transport"
 )
 
 // Config says how the boxes of a circle run.
@@ -178,7 +178,7 @@ func (c *Circle) known() (ids []ident.BoxID) {
 func (c *Circle) anyUp() *Box {
 	up := c.Up()
 	i := slices.IndexFunc(up, func(b *Box) (member bool) {
-		_ = b.Node.Directory(func(v directory.View) error { // without a circle it is no member
+		_ = b.Node.Directory(func(v circlestate.View) error { // without a circle it is no member
 			member = v.Roster().Active(b.Key.BoxID())
 			return nil
 		})
@@ -197,8 +197,8 @@ func (c *Circle) houseID(name string) ident.HouseID {
 // Dir is the box's state directory.
 func (b *Box) Dir() string { return b.dir }
 
-func (b *Box) account() directory.Account {
-	return directory.Account{
+func (b *Box) account() circlestate.Account {
+	return circlestate.Account{
 		ID: b.Account, Name: "keeper-" + b.Name, KeeperKey: b.Keeper.Public(), SealedKey: []byte{1}, Password: []byte{1},
 	}
 }
@@ -208,13 +208,13 @@ func (b *Box) found(ctx context.Context) error {
 		CircleName: "Test Circle", Box: b.Key.BoxID(), BoxName: b.Name, House: b.c.houseID(b.House), HouseName: b.House,
 		Keeper: b.Account, KeeperKey: b.Keeper.Public(), Time: 1,
 	}, b.Key)
-	return b.Node.Found(ctx, directory.Found{Change: change, Account: b.account()})
+	return b.Node.Found(ctx, circlestate.Found{Change: change, Account: b.account()})
 }
 
 func (b *Box) join(ctx context.Context, inviter *Box) error {
 	var circle ident.CircleID
 	var boxes []ident.BoxID
-	err := inviter.Node.Directory(func(v directory.View) error {
+	err := inviter.Node.Directory(func(v circlestate.View) error {
 		circle = v.Roster().Circle()
 		for _, m := range v.Roster().Members() {
 			boxes = append(boxes, m.ID)
@@ -229,11 +229,11 @@ func (b *Box) join(ctx context.Context, inviter *Box) error {
 		House: b.c.houseID(b.House), HouseName: b.House, Keeper: b.Account, KeeperKey: b.Keeper.Public(), Time: 1,
 	}, inviter.Key, b.Key)
 	acc := b.account()
-	out, err := inviter.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Account: &acc, Reads: 2}})
+	out, err := inviter.Node.Command(ctx, circlestate.Command{Admit: &circlestate.Admit{Change: change, Account: &acc, Reads: 2}})
 	if err != nil {
 		return err
 	}
-	if out.Code != directory.Done {
+	if out.Code != circlestate.Done {
 		return fmt.Errorf("admit %s: %s", b.Name, out.Code)
 	}
 	return b.Node.Join(ctx, out.Replica, boxes)
@@ -247,7 +247,7 @@ func (c *Circle) Gone(ctx context.Context, name string, replacement ident.BoxID)
 	}
 	at := up[0]
 	var body roster.GoneBody
-	err := at.Node.Directory(func(v directory.View) error {
+	err := at.Node.Directory(func(v circlestate.View) error {
 		box, _ := v.Roster().Box(c.Box(name).Key.BoxID())
 		body = roster.GoneBody{Circle: v.Roster().Circle(), Box: box.ID, Rev: box.Rev, Replacement: replacement, Time: 2}
 		return nil
@@ -260,11 +260,11 @@ func (c *Circle) Gone(ctx context.Context, name string, replacement ident.BoxID)
 			continue
 		}
 		change := roster.NewGone(body, b.Keeper)
-		out, err := at.Node.Command(ctx, directory.Command{Petition: &directory.SignPetition{Change: change}})
+		out, err := at.Node.Command(ctx, circlestate.Command{Petition: &circlestate.SignPetition{Change: change}})
 		if err != nil {
 			return err
 		}
-		if out.Code == directory.Done {
+		if out.Code == circlestate.Done {
 			return nil
 		}
 	}
@@ -277,14 +277,14 @@ func (b *Box) Retire(ctx context.Context) error {
 	if err := b.left(ctx, false); err != nil {
 		return err
 	}
-	if err := b.Set(ctx, func(s *directory.BoxSettings) { s.Leaving = true }); err != nil {
+	if err := b.Set(ctx, func(s *circlestate.BoxSettings) { s.Leaving = true }); err != nil {
 		return err
 	}
 	if err := b.left(ctx, true); err != nil {
 		return err
 	}
 	var body roster.RetireBody
-	err := b.Node.Directory(func(v directory.View) error {
+	err := b.Node.Directory(func(v circlestate.View) error {
 		me, _ := v.Roster().Box(b.Key.BoxID())
 		body = roster.RetireBody{Circle: v.Roster().Circle(), Box: me.ID, Rev: me.Rev, Time: 5}
 		return nil
@@ -292,9 +292,9 @@ func (b *Box) Retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	change := directory.RosterChange{Change: roster.NewRetire(body, b.Key)}
-	out, err := b.Node.Command(ctx, directory.Command{Roster: &change})
-	if err == nil && out.Code != directory.Done {
+	change := circlestate.RosterChange{Change: roster.NewRetire(body, b.Key)}
+	out, err := b.Node.Command(ctx, circlestate.Command{Roster: &change})
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("retire %s: %s", b.Name, out.Code)
 	}
 	return err
@@ -344,8 +344,8 @@ func (b *Box) TakeOver(ctx context.Context, lost ...ident.BoxID) error {
 }
 
 // SignTakeover signs that the box goes on without others, with its keeper's key.
-func (b *Box) SignTakeover(lost ...ident.BoxID) func(directory.View) (roster.Change, error) {
-	return func(v directory.View) (roster.Change, error) {
+func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.Change, error) {
+	return func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		body := roster.TakeoverBody{Circle: r.Circle(), Box: b.Key.BoxID(), Era: r.Era() + 1, Head: r.Head(), Time: 3}
 		for _, m := range r.Members() {
@@ -400,7 +400,7 @@ func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ide
 	var active bool
 	var boxes []ident.BoxID
 	replica := ident.ReplicaID(0)
-	err := at.Node.Directory(func(v directory.View) error {
+	err := at.Node.Directory(func(v circlestate.View) error {
 		circle = v.Roster().Circle()
 		box, _ = v.Roster().Box(b.Key.BoxID())
 		active = v.Roster().Active(box.ID)
@@ -422,8 +422,8 @@ func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ide
 		Circle: circle, Inviter: at.Key.BoxID(), Box: box.ID, Rev: box.Rev, BoxName: box.Name,
 		House: box.House, Keeper: box.Keeper, KeeperKey: box.KeeperKey, Time: 4,
 	}, at.Key, b.Key)
-	out, err := at.Node.Command(ctx, directory.Command{Admit: &directory.Admit{Change: change, Reads: 2}})
-	if err == nil && out.Code != directory.Done {
+	out, err := at.Node.Command(ctx, circlestate.Command{Admit: &circlestate.Admit{Change: change, Reads: 2}})
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}
 	return out.Replica, boxes, err
@@ -450,10 +450,10 @@ func (b *Box) NewSpaceOf(ctx context.Context, name string, copies int) (ident.Sh
 	if err != nil {
 		return 0, err
 	}
-	out, err := b.Node.Command(ctx, directory.Command{CreateSpace: &directory.NewSpace{
-		Space: directory.Space{ID: id, Name: name, Owner: b.Account, Copies: copies}, Replicas: first,
+	out, err := b.Node.Command(ctx, circlestate.Command{CreateSpace: &circlestate.NewSpace{
+		Space: circlestate.Space{ID: id, Name: name, Owner: b.Account, Copies: copies}, Replicas: first,
 	}})
-	if err == nil && out.Code != directory.Done {
+	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("create space: %s", out.Code)
 	}
 	return id, err

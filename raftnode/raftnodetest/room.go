@@ -3,7 +3,7 @@ package raftnodetest
 import (
 	"errors"
 
-	"redhen/raftnode/chunk"
+	"redhen/raftnode/storage/chunk"
 )
 
 // SetRoom leaves the box room for so many more bytes of chunks. Unlike on a full Disk, all

@@ -14,8 +14,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/catalog"
-	"redhen/raftnode/transport"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
 )
 
 // RunScript runs a text script: blocks of commands, a line "----", and what they

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"redhen/provision/roster"
-	"redhen/raftnode/directory"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // Stolen has the keepers of all other running boxes declare a box stolen. They all sign in the
@@ -22,7 +22,7 @@ func (c *Circle) Stolen(ctx context.Context, name string) error {
 		box, n := b.Standing(c.Box(name)), b.Node
 		change := roster.NewStolen(roster.GoneBody{Circle: b.CircleID(), Box: box.ID, Rev: box.Rev, Time: int64(2 + i)}, b.Keeper)
 		wg.Go(func() {
-			_, errs[i] = directory.Sign(change, b.Keeper, n.Directory, func(cmd directory.Command) (directory.Outcome, error) {
+			_, errs[i] = circlestate.Sign(change, b.Keeper, n.Directory, func(cmd circlestate.Command) (circlestate.Outcome, error) {
 				return n.Command(ctx, cmd)
 			})
 		})

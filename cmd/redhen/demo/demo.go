@@ -20,11 +20,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
-	"redhen/appliance/words"
-	"redhen/cmd/redhen/child"
-	"redhen/provision/onefile"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/atomicfile"
 	"redhen/provision/qr"
 )
 
@@ -50,7 +50,7 @@ const patience = 5 * time.Minute
 // demo is a running demo.
 type demo struct {
 	Config
-	boxes []*child.Box
+	boxes []*boxproc.Box
 	kept  plan
 	sites []api.Site
 }
@@ -72,7 +72,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(d.Dir)) }()
 	}
-	defer func() { child.StopAll(d.boxes...) }()
+	defer func() { boxproc.StopAll(d.boxes...) }()
 	err = d.start(ctx)
 	if err == nil {
 		err = d.settle(ctx)
@@ -98,7 +98,7 @@ func (d *demo) failed(ctx context.Context, err error) error {
 		return nil
 	}
 	for _, b := range d.boxes {
-		fmt.Fprintf(d.Out, "%s ends:\n%s\n", filepath.Base(b.Log), child.LastWords(b.Log, 12))
+		fmt.Fprintf(d.Out, "%s ends:\n%s\n", filepath.Base(b.Log), boxproc.LastWords(b.Log, 12))
 	}
 	return err
 }
@@ -111,7 +111,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 	p, flags := d.kept, []string{"--promote-after=0"} // as long as people's boxes wait
 	for i := range d.Boxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
-		b, err := child.Start(ctx, child.Config{Program: d.Program, Dir: name, Log: name + ".log", HTTP: p.HTTP[i], P2P: p.P2P[i], LAN: d.LAN, Flags: flags})
+		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, Dir: name, Log: name + ".log", HTTP: p.HTTP[i], P2P: p.P2P[i], LAN: d.LAN, Flags: flags})
 		if err != nil {
 			return fmt.Errorf("demo: %w", err)
 		}
@@ -124,7 +124,7 @@ func (d *demo) plan() (p plan, err error) {
 	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
 		return p, fmt.Errorf("demo: %w", err)
 	}
-	b, err := onefile.Read(d.planFile(), 64<<10)
+	b, err := atomicfile.Read(d.planFile(), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &p)
 	}
@@ -135,11 +135,11 @@ func (d *demo) plan() (p plan, err error) {
 		return p, err
 	}
 	for range d.Boxes {
-		web, err := child.FreePort()
+		web, err := boxproc.FreePort()
 		if err != nil {
 			return p, err
 		}
-		p2p, err := child.FreePort()
+		p2p, err := boxproc.FreePort()
 		if err != nil {
 			return p, err
 		}
@@ -156,7 +156,7 @@ func (d *demo) keep(p plan) error {
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
-	return onefile.Replace(d.planFile(), b)
+	return atomicfile.Replace(d.planFile(), b)
 }
 
 // settle makes the circle, the account and the files, unless they are there.
@@ -173,7 +173,7 @@ func (d *demo) settle(ctx context.Context) error {
 	}
 	fmt.Fprintf(d.Out, "Founding a circle of %d houses on this machine …\n", d.Boxes)
 	keeper := func(i int) api.Keeper {
-		return api.Keeper{Login: keeperOf(i), FullName: words.Capital(keeperOf(i)), Password: password}
+		return api.Keeper{Login: keeperOf(i), FullName: i18n.Capital(keeperOf(i)), Password: password}
 	}
 	if err := first.Found(ctx, api.Found{Circle: "Demo", House: houseOf(0), Box: boxOf(0), Keeper: keeper(0)}); err != nil {
 		return err
@@ -239,7 +239,7 @@ func (d *demo) awaitSafe(ctx context.Context) error {
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("demo: the copies are not complete: %w\n%s", errors.Join(ctx.Err(), err), child.Tell(last))
+			return fmt.Errorf("demo: the copies are not complete: %w\n%s", errors.Join(ctx.Err(), err), boxproc.Tell(last))
 		}
 	}
 }

@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/site/starter"
-	"redhen/appliance/space"
-	"redhen/appliance/words"
+	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 )
 
 const choir = "Choir"
@@ -42,7 +42,7 @@ func (d *demo) publishSites(ctx context.Context) error {
 func (d *demo) publishApp(ctx context.Context) error {
 	if d.App == "" {
 		const title = "Shopping"
-		list, err := starter.Files("shopping", title, nil)
+		list, err := templates.Files("shopping", title, nil)
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (d *demo) publishApp(ctx context.Context) error {
 		return fmt.Errorf("demo: the app %s: %w", d.App, err)
 	}
 	defer app.Close()
-	return d.publish(ctx, words.Capital(strings.TrimSuffix(filepath.Base(d.App), filepath.Ext(d.App))), app)
+	return d.publish(ctx, i18n.Capital(strings.TrimSuffix(filepath.Base(d.App), filepath.Ext(d.App))), app)
 }
 
 // publish waits while the boxes are still agreeing on their level.
@@ -69,7 +69,7 @@ func (d *demo) publish(ctx context.Context, title string, files fs.FS) error {
 
 // choirPages is the starter for a club, with words in the place of its placeholders.
 func choirPages() (fs.FS, error) {
-	club, err := starter.Files("club", "Mill Lane Choir", nil)
+	club, err := templates.Files("club", "Mill Lane Choir", nil)
 	if err != nil {
 		return nil, err
 	}

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/api"
-	"redhen/appliance/drill"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/frontend/api"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // apartWrites is how many files each of two houses writes without the other.
@@ -76,7 +76,7 @@ func (s *story) cut(ctx context.Context) (mend func(), err error) {
 	}
 }
 
-func (s *story) writeBoth(ctx context.Context, box *child.Box, by string) error {
+func (s *story) writeBoth(ctx context.Context, box *boxproc.Box, by string) error {
 	client := newDAV(box)
 	for i := range apartWrites {
 		if err := write(ctx, client, s.alone, fmt.Sprintf("%s %03d.txt", by, i), nil); err != nil {
@@ -96,7 +96,7 @@ func sharedText(by string, i int) string { return fmt.Sprintf("%s wrote this, th
 func (s *story) comeHome(ctx context.Context) (err error) {
 	at, bt, _, _ := houses()
 	start := time.Now()
-	if s.a, err = child.Start(ctx, s.a.Config); err != nil {
+	if s.a, err = boxproc.Start(ctx, s.a.Config); err != nil {
 		return err
 	}
 	if err := s.verify(ctx, s.a, s.ledger.safe()); err != nil {
@@ -113,7 +113,7 @@ func (s *story) comeHome(ctx context.Context) (err error) {
 		return err
 	}
 	s.seconds("back_safe_again_after", time.Since(start))
-	for _, box := range []*child.Box{s.a, s.b} {
+	for _, box := range []*boxproc.Box{s.a, s.b} {
 		if err := errors.Join(s.verify(ctx, box, s.ledger.safe()), s.verify(ctx, box, s.alone.all())); err != nil {
 			return err
 		}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/status"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // Both is the story of two houses that give each other up: each goes on alone, until
@@ -24,7 +24,7 @@ func Both(ctx context.Context, cfg Config) error {
 func (s *story) takeOverToo(ctx context.Context) (err error) {
 	at, bt, _, _ := houses()
 	s.b.Kill()
-	if s.a, err = child.Start(ctx, s.a.Config); err != nil {
+	if s.a, err = boxproc.Start(ctx, s.a.Config); err != nil {
 		return err
 	}
 	if err := s.giveUp(ctx, s.a, bt.house, at.keeper); err != nil {
@@ -33,7 +33,7 @@ func (s *story) takeOverToo(ctx context.Context) (err error) {
 	if err := write(ctx, newDAV(s.a), s.alone, "after the other takeover.txt", nil); err != nil {
 		return err
 	}
-	s.b, err = child.Start(ctx, s.b.Config)
+	s.b, err = boxproc.Start(ctx, s.b.Config)
 	return err
 }
 
@@ -41,7 +41,7 @@ func (s *story) takeOverToo(ctx context.Context) (err error) {
 func (s *story) pickOne(ctx context.Context) error {
 	at, bt, _, _ := houses()
 	start := time.Now()
-	for _, box := range []*child.Box{s.a, s.b} {
+	for _, box := range []*boxproc.Box{s.a, s.b} {
 		if err := s.await(ctx, box, func(r status.Report) bool {
 			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeParted })
 		}); err != nil {
@@ -53,7 +53,7 @@ func (s *story) pickOne(ctx context.Context) error {
 	if err := s.redhen(ctx, s.a, password, nil, "takeover", "--keep", bt.house, "--keeper", at.keeper); err != nil {
 		return err
 	}
-	for _, box := range []*child.Box{s.b, s.a} {
+	for _, box := range []*boxproc.Box{s.b, s.a} {
 		if err := s.awaitSafe(ctx, box, at.house, bt.house); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (s *story) pickOne(ctx context.Context) error {
 		}
 	}
 	s.seconds("both_safe_again_after", time.Since(start))
-	for _, box := range []*child.Box{s.a, s.b} {
+	for _, box := range []*boxproc.Box{s.a, s.b} {
 		if err := errors.Join(s.verify(ctx, box, s.ledger.safe()), s.verify(ctx, box, s.alone.all())); err != nil {
 			return err
 		}

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // Patience of the story, for slow machines.
@@ -23,10 +23,10 @@ const (
 )
 
 // redhen runs a command on a box; into gets what it shows, unless nil.
-func (s *story) redhen(ctx context.Context, box *child.Box, input string, into any, args ...string) error {
+func (s *story) redhen(ctx context.Context, box *boxproc.Box, input string, into any, args ...string) error {
 	ctx, end := context.WithTimeout(ctx, safePatience)
 	defer end()
-	out, err := child.Command(ctx, s.Program, box.Dir, input+"\n", args...)
+	out, err := boxproc.Command(ctx, s.Program, box.Dir, input+"\n", args...)
 	if err != nil || into == nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (s *story) redhen(ctx context.Context, box *child.Box, input string, into a
 }
 
 // pair brings the fresh box in, as two people at two keyboards do.
-func (s *story) pair(ctx context.Context, inviter, fresh *child.Box, as house) error {
+func (s *story) pair(ctx context.Context, inviter, fresh *boxproc.Box, as house) error {
 	ctx, end := context.WithTimeout(ctx, pairPatience)
 	defer end()
 	var t api.Ticket
@@ -48,7 +48,7 @@ func (s *story) pair(ctx context.Context, inviter, fresh *child.Box, as house) e
 	var steps []byte
 	go func() { // ends with the command
 		var err error
-		steps, err = child.Command(ctx, s.Program, fresh.Dir, password+"\n",
+		steps, err = boxproc.Command(ctx, s.Program, fresh.Dir, password+"\n",
 			"join", t.Text, "--house", as.house, "--box", as.box, "--keeper", as.keeper)
 		joined <- err
 	}()
@@ -64,7 +64,7 @@ func (s *story) pair(ctx context.Context, inviter, fresh *child.Box, as house) e
 }
 
 // approve waits until the box asks, and lets it in.
-func (s *story) approve(ctx context.Context, inviter *child.Box, name string) ([]api.Word, error) {
+func (s *story) approve(ctx context.Context, inviter *boxproc.Box, name string) ([]api.Word, error) {
 	for {
 		var inv api.Invites
 		if err := s.redhen(ctx, inviter, "", &inv, "invite", "--pending"); err != nil {
@@ -103,17 +103,17 @@ func sameWords(steps []byte, words []api.Word) error {
 
 // awaitSafe waits until everything is complete in these houses, and each of them has its say:
 // from then on any may burn.
-func (s *story) awaitSafe(ctx context.Context, box *child.Box, houses ...string) error {
+func (s *story) awaitSafe(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.await(ctx, box, func(r status.Report) bool { return r.Settled() && everywhere(r, houses) })
 }
 
 // awaitCopies waits until everything is complete in these houses, as far as writes
 // that are under way this moment let it.
-func (s *story) awaitCopies(ctx context.Context, box *child.Box, houses ...string) error {
+func (s *story) awaitCopies(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.await(ctx, box, func(r status.Report) bool { return everywhere(r, houses) })
 }
 
-func (s *story) await(ctx context.Context, box *child.Box, enough func(status.Report) bool) error {
+func (s *story) await(ctx context.Context, box *boxproc.Box, enough func(status.Report) bool) error {
 	ctx, end := context.WithTimeout(ctx, safePatience)
 	defer end()
 	var last status.Report
@@ -127,7 +127,7 @@ func (s *story) await(ctx context.Context, box *child.Box, enough func(status.Re
 			last = now
 		}
 		if pause(ctx, lookEvery) != nil {
-			return fmt.Errorf("not as it should be within %v at %s: %w\n%s", safePatience, box.Dir, errors.Join(ctx.Err(), err), child.Tell(last))
+			return fmt.Errorf("not as it should be within %v at %s: %w\n%s", safePatience, box.Dir, errors.Join(ctx.Err(), err), boxproc.Tell(last))
 		}
 	}
 }

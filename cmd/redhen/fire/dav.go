@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // dav is a small WebDAV client of the person, at one box.
@@ -23,7 +23,7 @@ type dav struct {
 // answerPatience is how long one answer may take, the bytes of the large file included.
 const answerPatience = 5 * time.Minute
 
-func newDAV(box *child.Box) *dav {
+func newDAV(box *boxproc.Box) *dav {
 	return &dav{box.URL() + "/dav/" + person, &http.Client{Timeout: answerPatience, Transport: &http.Transport{MaxIdleConnsPerHost: 4}}}
 }
 

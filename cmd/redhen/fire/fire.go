@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // Config says what burns.
@@ -48,7 +48,7 @@ type story struct {
 	shop   *shop
 	began  time.Time
 
-	a, b, c, d *child.Box // a burns, d takes its place; nil = not there
+	a, b, c, d *boxproc.Box // a burns, d takes its place; nil = not there
 }
 
 // person is an account without a box: the one whose files these are.
@@ -106,14 +106,14 @@ func tell(ctx context.Context, cfg Config, chapters ...chapter) (err error) {
 
 // stop ends all children.
 func (s *story) stop() {
-	child.StopAll(s.a, s.b, s.c, s.d)
+	boxproc.StopAll(s.a, s.b, s.c, s.d)
 }
 
 // lastWords shows how the log of every box ends, of those that burnt as well.
 func (s *story) lastWords() {
 	logs, _ := filepath.Glob(filepath.Join(s.dir, "*.log")) // the pattern is a good one
 	for _, log := range logs {
-		fmt.Fprintf(s.Out, "%s ends:\n%s\n", filepath.Base(log), child.LastWords(log, 12))
+		fmt.Fprintf(s.Out, "%s ends:\n%s\n", filepath.Base(log), boxproc.LastWords(log, 12))
 	}
 }
 
@@ -128,10 +128,10 @@ func (s *story) seconds(name string, d time.Duration) {
 // settle founds the circle and has two friends join.
 func (s *story) settle(ctx context.Context) (err error) {
 	for _, one := range []struct {
-		box  **child.Box
+		box  **boxproc.Box
 		name string
 	}{{&s.a, "a"}, {&s.b, "b"}, {&s.c, "c"}} {
-		if *one.box, err = child.New(ctx, s.Program, s.dir, one.name); err != nil {
+		if *one.box, err = boxproc.New(ctx, s.Program, s.dir, one.name); err != nil {
 			return err
 		}
 	}
@@ -262,7 +262,7 @@ func (s *story) recover(ctx context.Context) (err error) {
 	defer reads.stop()
 	writes := startWriter(ctx, s.b, s.ledger)
 	defer writes.stop()
-	if s.d, err = child.New(ctx, s.Program, s.dir, "d"); err != nil {
+	if s.d, err = boxproc.New(ctx, s.Program, s.dir, "d"); err != nil {
 		return err
 	}
 	if err := s.pair(ctx, s.b, s.d, dt); err != nil {
@@ -293,7 +293,7 @@ func (s *story) recover(ctx context.Context) (err error) {
 	for _, p := range s.source.paths {
 		s.ledger.expect(p, s.source.sums[p]) // every file is there by now, whatever was answered
 	}
-	for _, box := range []*child.Box{s.b, s.c, s.d} {
+	for _, box := range []*boxproc.Box{s.b, s.c, s.d} {
 		if err := s.verify(ctx, box, s.ledger.safe()); err != nil {
 			return err
 		}

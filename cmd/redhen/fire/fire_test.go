@@ -17,9 +17,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/api"
-	"redhen/appliance/status"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
 )
 
 func TestSourceIsTheSameForASeed(t *testing.T) {
@@ -205,7 +205,7 @@ func TestVerifyFindsLoss(t *testing.T) {
 	}))
 	defer box.Close()
 	good := sum(sha256.Sum256([]byte("content")))
-	b := &child.Box{Config: child.Config{HTTP: strings.TrimPrefix(box.URL, "http://")}}
+	b := &boxproc.Box{Config: boxproc.Config{HTTP: strings.TrimPrefix(box.URL, "http://")}}
 	s := &story{}
 	if err := s.verify(t.Context(), b, map[string]sum{"here": good}); err != nil {
 		t.Errorf("verify: %v", err)

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // load is a client that goes on until it is stopped.
@@ -80,7 +80,7 @@ func (l *load) figures(s *story, name, unit string) error {
 // reader reads files that must be there.
 type reader struct{ *load }
 
-func startReader(ctx context.Context, box *child.Box, from *ledger, seed uint64) reader {
+func startReader(ctx context.Context, box *boxproc.Box, from *ledger, seed uint64) reader {
 	client, rng := newDAV(box), rand.New(rand.NewPCG(seed, 2))
 	return reader{every(ctx, 10*time.Millisecond, func(ctx context.Context, _ int) error {
 		path, want, ok := from.pick(rng.IntN)
@@ -101,7 +101,7 @@ func (r reader) report(s *story, name string) error {
 // writer writes small files.
 type writer struct{ *load }
 
-func startWriter(ctx context.Context, box *child.Box, into *ledger) writer {
+func startWriter(ctx context.Context, box *boxproc.Box, into *ledger) writer {
 	client := newDAV(box)
 	return writer{every(ctx, 50*time.Millisecond, func(ctx context.Context, i int) error {
 		return write(ctx, client, into, fmt.Sprintf("note %05d.txt", i), nil)
@@ -161,7 +161,7 @@ func check(ctx context.Context, client *dav, path string, want sum) error {
 }
 
 // verify reads all files at a box; each may be tried twice.
-func (s *story) verify(ctx context.Context, box *child.Box, files map[string]sum) error {
+func (s *story) verify(ctx context.Context, box *boxproc.Box, files map[string]sum) error {
 	client := newDAV(box)
 	var mu sync.Mutex
 	var lost []error

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // browser is the person at the pages of one box; it follows no redirects.
@@ -20,11 +20,11 @@ func browser() *http.Client {
 }
 
 // logIn fills in the login page of a box and returns the cookie that it gives.
-func logIn(ctx context.Context, box *child.Box) (*http.Cookie, error) {
+func logIn(ctx context.Context, box *boxproc.Box) (*http.Cookie, error) {
 	return logInAs(ctx, box, person)
 }
 
-func logInAs(ctx context.Context, box *child.Box, login string) (*http.Cookie, error) {
+func logInAs(ctx context.Context, box *boxproc.Box, login string) (*http.Cookie, error) {
 	resp, err := send(ctx, box, nil, "/login", url.Values{"login": {login}, "password": {password}})
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func logInAs(ctx context.Context, box *child.Box, login string) (*http.Cookie, e
 }
 
 // send sends a form, which must lead on. The answer has no body; it is nil where none came.
-func send(ctx context.Context, box *child.Box, cookie *http.Cookie, path string, form url.Values) (*http.Response, error) {
+func send(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path string, form url.Values) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, box.URL()+path, strings.NewReader(form.Encode()))
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func send(ctx context.Context, box *child.Box, cookie *http.Cookie, path string,
 }
 
 // seesFiles opens the person's files at a box with a cookie that any box gave.
-func seesFiles(ctx context.Context, box *child.Box, cookie *http.Cookie) error {
+func seesFiles(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
 	page, err := open(ctx, box, cookie, "/files/"+person)
 	if err == nil && !strings.Contains(string(page), "Album") {
 		err = fmt.Errorf("open files at %s: the page is without the albums", box.URL())
@@ -66,7 +66,7 @@ func seesFiles(ctx context.Context, box *child.Box, cookie *http.Cookie) error {
 }
 
 // open returns what a box has at a path.
-func open(ctx context.Context, box *child.Box, cookie *http.Cookie, path string) ([]byte, error) {
+func open(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, box.URL()+path, nil)
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"time"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/demo/poster"
 )
 
@@ -20,7 +20,7 @@ const photos = 12
 func photoName(i int) string { return fmt.Sprintf("holiday-%d.jpg", i) }
 
 // addPhotos puts them at a box.
-func addPhotos(ctx context.Context, box *child.Box) error {
+func addPhotos(ctx context.Context, box *boxproc.Box) error {
 	for i := range photos {
 		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, Taken: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
 		if _, err := newDAV(box).put(ctx, photoName(i), bytes.NewReader(p.JPEG())); err != nil {
@@ -31,7 +31,7 @@ func addPhotos(ctx context.Context, box *child.Box) error {
 }
 
 // seesPhotos opens the grid at a box, and the picture of each of those photos in it.
-func seesPhotos(ctx context.Context, box *child.Box, cookie *http.Cookie) error {
+func seesPhotos(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
 	grid, err := open(ctx, box, cookie, "/photos?q=holiday")
 	if err != nil {
 		return err

@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/site/gate"
-	"redhen/appliance/site/starter"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/cmd/redhen/boxproc"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 // shop is a shopping list to which the keepers add, each at their own house, while that of its maker burns.
 type shop struct {
 	shoppers []*shopper
-	stands   *child.Box
+	stands   *boxproc.Box
 	burning  chan struct{} // closed just before the fire
 	group    errgroup.Group
 	enough   context.CancelFunc
@@ -50,14 +50,14 @@ type shopper struct {
 // added is an entry that was answered.
 type added struct {
 	thing               string
-	box                 *child.Box
+	box                 *boxproc.Box
 	kept                int
 	began, shown, taken time.Time // when the page was asked for, when it was there, and when the entry was answered
 }
 
 // makeShop publishes the starter at the box that will burn, which then leads its space.
 func (s *story) makeShop(ctx context.Context) error {
-	files, err := starter.Files("shopping", shopTitle, nil)
+	files, err := templates.Files("shopping", shopTitle, nil)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (s *story) makeShop(ctx context.Context) error {
 
 // openShop has the keepers add to the list until its report. Until the fire they take turns: the lead of a
 // space follows a box that writes by itself.
-func openShop(ctx context.Context, keepers []speaker, stands *child.Box) (*shop, error) {
+func openShop(ctx context.Context, keepers []speaker, stands *boxproc.Box) (*shop, error) {
 	sh := &shop{stands: stands, burning: make(chan struct{})}
 	for _, k := range keepers {
 		v := &shopper{speaker: k, heard: map[string]bool{}, turn: make(chan struct{}, 1)}
@@ -118,7 +118,7 @@ func (sh *shop) add(ctx context.Context, v *shopper) error {
 
 // enter gets the ticket, which holds at every house.
 func (v *shopper) enter(ctx context.Context) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+gate.Path(shopName), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.Path(shopName), nil)
 	if err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (sh *shop) report(ctx context.Context, s *story, burnt time.Time) error {
 
 // check has each shopper go on with their mark at a box, and a new one read all there: what was answered is there once.
 // What the burnt house alone had was said to be on its way.
-func (sh *shop) check(ctx context.Context, s *story, boxes ...*child.Box) error {
+func (sh *shop) check(ctx context.Context, s *story, boxes ...*boxproc.Box) error {
 	there := 0
 	for i, box := range boxes {
 		old := sh.shoppers[i]

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // talked is how many photos the person shows to the three keepers. Each gives every one a heart and a comment.
@@ -27,7 +27,7 @@ type talk struct {
 // speaker is a keeper at the pages of their own box.
 type speaker struct {
 	login   string
-	box     *child.Box
+	box     *boxproc.Box
 	session *http.Cookie
 }
 
@@ -50,7 +50,7 @@ func (s *story) newTalk(ctx context.Context, session *http.Cookie) (*talk, error
 }
 
 // showPhotos ticks everybody, and returns the name of the album.
-func showPhotos(ctx context.Context, box *child.Box, session *http.Cookie) (string, error) {
+func showPhotos(ctx context.Context, box *boxproc.Box, session *http.Cookie) (string, error) {
 	page, err := open(ctx, box, session, "/albums/show")
 	if err != nil {
 		return "", err
@@ -71,7 +71,7 @@ func showPhotos(ctx context.Context, box *child.Box, session *http.Cookie) (stri
 
 // begin has all speak, and returns when the first keeper is in the middle of it. Whose box stops answering sends the
 // same form again at the house that is to stand.
-func (t *talk) begin(ctx context.Context, stands *child.Box) {
+func (t *talk) begin(ctx context.Context, stands *boxproc.Box) {
 	middle := make(chan struct{})
 	begun := time.Now().UnixMilli()
 	for n, k := range t.keepers {
@@ -95,7 +95,7 @@ func (t *talk) begin(ctx context.Context, stands *child.Box) {
 	<-middle
 }
 
-func (k *speaker) speak(ctx context.Context, page string, form url.Values, stands *child.Box) error {
+func (k *speaker) speak(ctx context.Context, page string, form url.Values, stands *boxproc.Box) error {
 	resp, err := send(ctx, k.box, k.session, page, form)
 	if resp == nil && k.box != stands {
 		k.box = stands
@@ -114,7 +114,7 @@ func (s *story) hearTalk(ctx context.Context) error {
 	if err := s.talk.group.Wait(); err != nil {
 		return err
 	}
-	for _, box := range []*child.Box{s.b, s.c, s.d} {
+	for _, box := range []*boxproc.Box{s.b, s.c, s.d} {
 		if err := s.talk.isAt(ctx, box); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (s *story) hearTalk(ctx context.Context) error {
 }
 
 // isAt returns nil when a box shows every heart and every comment, once.
-func (t *talk) isAt(ctx context.Context, box *child.Box) error {
+func (t *talk) isAt(ctx context.Context, box *boxproc.Box) error {
 	for i := range talked {
 		page, err := open(ctx, box, t.keepers[1].session, t.page(i))
 		if err != nil {

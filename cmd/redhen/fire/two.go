@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/status"
-	"redhen/cmd/redhen/child"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // writesAlone is how many files are written where one of two houses is left.
@@ -25,10 +25,10 @@ func Two(ctx context.Context, cfg Config) error {
 
 func (s *story) settleTwo(ctx context.Context) (err error) {
 	at, bt, _, _ := houses()
-	if s.a, err = child.New(ctx, s.Program, s.dir, "a"); err != nil {
+	if s.a, err = boxproc.New(ctx, s.Program, s.dir, "a"); err != nil {
 		return err
 	}
-	if s.b, err = child.New(ctx, s.Program, s.dir, "b"); err != nil {
+	if s.b, err = boxproc.New(ctx, s.Program, s.dir, "b"); err != nil {
 		return err
 	}
 	if err := s.redhen(ctx, s.a, password, nil, "found", "--circle", "Two Friends", "--house", at.house, "--box", at.box, "--keeper", at.keeper); err != nil {
@@ -130,7 +130,7 @@ func (s *story) newNeighbour(ctx context.Context) (err error) {
 	start := time.Now()
 	writes := startWriter(ctx, s.b, s.alone)
 	defer writes.stop()
-	if s.c, err = child.New(ctx, s.Program, s.dir, "c"); err != nil {
+	if s.c, err = boxproc.New(ctx, s.Program, s.dir, "c"); err != nil {
 		return err
 	}
 	if err := s.pair(ctx, s.b, s.c, ct); err != nil {
@@ -147,7 +147,7 @@ func (s *story) newNeighbour(ctx context.Context) (err error) {
 		return err
 	}
 	s.seconds("two_safe_again_after", time.Since(start))
-	for _, box := range []*child.Box{s.b, s.c} {
+	for _, box := range []*boxproc.Box{s.b, s.c} {
 		if err := errors.Join(s.verify(ctx, box, s.ledger.safe()), s.verify(ctx, box, s.alone.all())); err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func (s *story) newNeighbour(ctx context.Context) (err error) {
 }
 
 // giveUp has a keeper give a house up, as soon as that house is seen to be dark.
-func (s *story) giveUp(ctx context.Context, box *child.Box, house, keeper string) error {
+func (s *story) giveUp(ctx context.Context, box *boxproc.Box, house, keeper string) error {
 	start := time.Now()
 	for {
 		err := s.redhen(ctx, box, password, nil, "takeover", house, "--keeper", keeper)

@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/cmd/redhen/child"
+	"redhen/cmd/redhen/boxproc"
 )
 
 // upload is rclone copying the source to a box, through a proxy that notes what
@@ -36,7 +36,7 @@ type upload struct {
 }
 
 // startUpload has rclone copy what is not there yet.
-func (s *story) startUpload(ctx context.Context, box *child.Box) (*upload, error) {
+func (s *story) startUpload(ctx context.Context, box *boxproc.Box) (*upload, error) {
 	u := &upload{s: s, ended: make(chan struct{})}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -147,7 +147,7 @@ func (u *upload) wait(ctx context.Context) error {
 // result is how rclone ended; it has.
 func (u *upload) result() error {
 	if u.err != nil {
-		return fmt.Errorf("rclone: %w:\n%s", u.err, child.LastLines(u.said.String(), 15))
+		return fmt.Errorf("rclone: %w:\n%s", u.err, boxproc.LastLines(u.said.String(), 15))
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/onefile"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -129,7 +129,7 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 		return nil, fmt.Errorf("open address book: %w", err)
 	}
 	b.path = filepath.Join(dir, statedir.Addresses)
-	raw, err := onefile.Kept(b.path, MaxBytes)
+	raw, err := atomicfile.Kept(b.path, MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
 	}
@@ -145,7 +145,7 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 // Boxes returns those of which the book in dir has a record, its own box among them; none where it cannot be read.
 func Boxes(dir string) []ident.BoxID {
 	b := &Book{entries: map[ident.BoxID]entry{}}
-	if raw, err := onefile.Read(filepath.Join(dir, statedir.Addresses), MaxBytes); err != nil || b.load(raw) != nil {
+	if raw, err := atomicfile.Read(filepath.Join(dir, statedir.Addresses), MaxBytes); err != nil || b.load(raw) != nil {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(b.entries))
@@ -364,7 +364,7 @@ func (b *Book) Save() error {
 		return nil
 	}
 	records, _ := b.Unsent(nil)
-	if err := onefile.Keep(b.path, wire.MustMarshal(records)); err != nil {
+	if err := atomicfile.Keep(b.path, wire.MustMarshal(records)); err != nil {
 		b.mu.Lock()
 		b.dirty = true // in a minute
 		b.mu.Unlock()

@@ -3,7 +3,7 @@ package localname
 import (
 	"strings"
 
-	"redhen/provision/letters"
+	"redhen/provision/text/translit"
 )
 
 const maxLabel = 63 // bytes (RFC 1035 §2.3.4)
@@ -17,9 +17,9 @@ func Label(name string) string {
 	if strings.TrimSpace(name) == "" {
 		return ""
 	}
-	words := letters.Words(name)
+	words := translit.Words(name)
 	if len(words) == 0 {
-		words = letters.Short(name)
+		words = translit.Short(name)
 	}
 	return joined(words, maxLabel)
 }
@@ -37,7 +37,7 @@ func joined(words []string, room int) string {
 }
 
 // withUmlauts is Label with umlauts written out: muellerweg, not mullerweg.
-func withUmlauts(name string) string { return joined(letters.WithUmlauts(name), maxLabel) }
+func withUmlauts(name string) string { return joined(translit.WithUmlauts(name), maxLabel) }
 
 // firstLabel is Label of the first release, which dropped what is not in a–z and 0–9. Boxes
 // answer by it still.

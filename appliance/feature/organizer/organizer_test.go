@@ -1,0 +1,120 @@
+package organizer_test
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+)
+
+// A desk is one person's space, and the organizer of their box.
+type desk struct {
+	*organizer.Organizer
+	t     testing.TB
+	store *spacetest.Store
+	files *space.FS
+}
+
+func newDesk(t testing.TB) *desk {
+	store := spacetest.New(t)
+	return &desk{organizer.New(), t, store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now})}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func equal[T any](t testing.TB, got, want T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got)\n%s", diff)
+	}
+}
+
+func sample(name string) string { return string(must(os.ReadFile("testdata/" + name))) }
+
+func event(uid, title string) string {
+	return "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:" + uid + "\nDTSTART:20260325T100000Z\nSUMMARY:" + title + "\nEND:VEVENT\nEND:VCALENDAR\n"
+}
+
+func (d *desk) bring(file string) organizer.Result {
+	d.t.Helper()
+	r, err := d.Import(d.t.Context(), d.files, strings.NewReader(file), organizer.Into{})
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return r
+}
+
+func (d *desk) personal(kind organizer.Kind) organizer.Collection {
+	return must(d.Collection(d.t.Context(), d.files, kind, organizer.Personal))
+}
+
+// drop writes as another door does.
+func (d *desk) drop(path, file string) {
+	dir, _ := space.Split(path)
+	must(d.files.ArriveFolder(d.t.Context(), dir))
+	must(d.files.Put(d.t.Context(), path, strings.NewReader(file), space.PutOptions{}))
+}
+
+func (d *desk) text(path string) string {
+	f := must(d.files.Open(d.t.Context(), path))
+	defer f.Close()
+	return string(must(io.ReadAll(f)))
+}
+
+// spring returns the agenda of four weeks in Berlin; the clocks change on 29 March.
+func (d *desk) spring() (lines []string) {
+	berlin := must(time.LoadLocation("Europe/Berlin"))
+	from := time.Date(2026, 3, 23, 0, 0, 0, 0, berlin)
+	for _, o := range must(d.Agenda(d.t.Context(), d.files, from, from.AddDate(0, 0, 28), berlin)).Occurrences {
+		lines = append(lines, strings.TrimSpace(fmt.Sprint(o.Start.Format("2 Jan 15:04"), "–", o.End.Format("2 Jan 15:04 "), o.Title, " ", o.Place, o.Notes)))
+	}
+	return lines
+}
+
+func (d *desk) people() (lines []string) {
+	all, _, err := d.Contacts(d.t.Context(), d.files)
+	for _, c := range must(all, err) {
+		lines = append(lines, fmt.Sprintf("%s|%s|%v|%v|%v|%d", c.Name, c.Organisation, c.Phones, c.Mails, c.Addresses, c.Birthday))
+	}
+	return lines
+}
+
+func TestExportsShowAsTheirPeopleKnowThem(t *testing.T) {
+	d := newDesk(t)
+	for _, name := range []string{"google.ics", "outlook.ics", "android.vcf", "icloud.vcf"} {
+		if r := d.bring(sample(name)); r.Came != 2 || r.Failed != 0 {
+			t.Errorf("%s: %+v", name, r)
+		}
+		if r := d.bring(sample(name)); r.Already != 2 || r.Came+r.Changed != 0 {
+			t.Errorf("%s again: %+v", name, r)
+		}
+	}
+	equal(t, d.spring(), []string{
+		"26 Mar 20:00–26 Mar 21:00 Chor (später)",
+		"28 Mar 00:00–31 Mar 00:00 Reise nach Köln Schlüssel, Äpfel und Bücher mitnehmen.\nDie Fahrkarten liegen in der Küche.",
+		"31 Mar 15:00–31 Mar 16:00 Month’s end",
+		"31 Mar 19:00–31 Mar 20:30 Chor Große Straße 1, Hinterhaus",
+		"1 Apr 13:00–1 Apr 14:00 Café",
+		"14 Apr 19:00–14 Apr 20:30 Chor Große Straße 1, Hinterhaus",
+	})
+	equal(t, d.people(), []string{
+		"Änne Müster||[{mobile +49 151 0000001} { 030 000002}]|[{home aenne@example.com}]|[{home Große Straße 1, Hinterhaus, 50667 Köln}]|{1980 4 12}",
+		"Ben Test||[{home +1-555-0100}]|[]|[]|{0 4 12}",
+		"Example Taxi|Example Taxi|[{work 0800 000003}]|[]|[]|{0 0 0}",
+		"Zoë Exämple|Müller & Söhne, Küche|[{mobile +44 7700 900001}]|[{ zoe@example.com}]|[{work 1 Mill Lane, EX1 1AA Exampleton, United Kingdom}]|{0 2 29}",
+	})
+}

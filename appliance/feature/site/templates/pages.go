@@ -1,0 +1,10 @@
+package templates
+
+// pages are the starters that are written in Markdown.
+func pages() []Starter {
+	return []Starter{
+		{"page", "starter.page", "starter.page.about"},
+		{"club", "starter.club", "starter.club.about"},
+		{"invitation", "starter.invitation", "starter.invitation.about"},
+	}
+}

@@ -1,0 +1,278 @@
+package thumbnail
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/media/downscale"
+	"redhen/appliance/media/heif/heiftest"
+)
+
+// TestMain is a child, too. With the argument "greedy" it asks for too much memory, and says what came of that.
+func TestMain(m *testing.M) {
+	switch os.Args[len(os.Args)-1] {
+	case Command:
+		Serve(os.Stdin, os.Stdout)
+		tellPeak()
+		syscall.Exit(0) // the race detector would wait for a second
+	case "greedy":
+		confine()
+		_, err := syscall.Mmap(-1, 0, hardMemory+64<<20, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+		fmt.Print(err)
+		syscall.Exit(0)
+	}
+	os.Exit(m.Run())
+}
+
+// tellPeak writes how much memory the child had at most, if its script names a file for that.
+func tellPeak() {
+	if path := os.Getenv("PEAK"); path != "" {
+		status, _ := os.ReadFile("/proc/self/status")
+		_, peak, _ := bytes.Cut(status, []byte("VmHWM:"))
+		os.WriteFile(path, peak, 0o600)
+	}
+}
+
+// script returns a program for Config, and a count of how often it was started. In it, $child is a real one.
+func script(t testing.TB, text string) (program string, starts func() int) {
+	t.Helper()
+	child, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	program = filepath.Join(t.TempDir(), "child")
+	if err := os.WriteFile(program, fmt.Appendf(nil, "#!/bin/sh\necho >>\"$0.starts\"\nchild='%s'\n%s\n", child, text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return program, func() int {
+		b, _ := os.ReadFile(program + ".starts")
+		return len(b)
+	}
+}
+
+const (
+	realChild = `exec "$child" "$1"`
+	wantsByte = `printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1'; head -c 18 >/dev/null; ` // and reads its job and that byte
+)
+
+// photo is a JPEG with so much noise that it is as long as a camera's.
+func photo(width, height int) []byte {
+	img := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420)
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range img.Y {
+		img.Y[i] = byte(i%width*200/width + random.IntN(16))
+	}
+	var b bytes.Buffer
+	jpeg.Encode(&b, img, &jpeg.Options{Quality: 85}) // into memory it never fails
+	return b.Bytes()
+}
+
+type shelf struct {
+	*spacetest.Store
+	fs *space.FS
+}
+
+func newShelf(t testing.TB) shelf {
+	s := spacetest.New(t)
+	return shelf{s, space.New(space.Config{Store: s, Account: "0000000000616461"})}
+}
+
+func (s shelf) put(t testing.TB, name string, b []byte) *space.File {
+	t.Helper()
+	if _, err := s.fs.Put(t.Context(), "/"+name, bytes.NewReader(b), space.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	file, err := s.fs.Open(t.Context(), "/"+name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { file.Close() })
+	return file
+}
+
+func sizeOf(b []byte, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	c, _ := jpeg.DecodeConfig(bytes.NewReader(b))
+	return fmt.Sprintf("%dx%d", c.Width, c.Height)
+}
+
+func TestAChildMakesWhatThisProcessWould(t *testing.T) {
+	s := newShelf(t)
+	program, _ := script(t, realChild)
+	own, parent := New(Config{}), New(Config{Program: program})
+	if own.cfg.Program != "" {
+		t.Fatalf("a test would start %s", own.cfg.Program)
+	}
+	ifHEVC := func(size string) string { return map[bool]string{true: size, false: ErrNone.Error()}[downscale.HEVC] }
+	for name, c := range map[string]struct {
+		file []byte
+		want string
+	}{
+		"a.jpg":      {photo(300, 150), "64x32"},
+		"no ending":  {photo(50, 100), "32x64"},
+		"a.heic":     {heiftest.Still{Width: 128, Height: 96}.Bytes(), ifHEVC("64x48")},
+		"a.mov":      {[]byte(heiftest.Film), ifHEVC("32x64")},
+		"broken.jpg": {photo(300, 150)[:1000], ErrNone.Error()},
+		"empty.jpg":  {nil, ErrNone.Error()},
+		"a.txt":      {[]byte("red hens"), ErrNone.Error()},
+	} {
+		file := s.put(t, name, c.file)
+		want, _ := own.Of(t.Context(), file, Size{Width: 60, Height: 60})
+		got, err := parent.Of(t.Context(), file, Size{Width: 60, Height: 60})
+		if sizeOf(got, err) != c.want || !bytes.Equal(got, want) {
+			t.Errorf("%s: got %s in %d bytes, want %s in %d", name, sizeOf(got, err), len(got), c.want, len(want))
+		}
+	}
+}
+
+func TestManyAtOnceHaveOneChildAtATimeAndEachPictureOnce(t *testing.T) {
+	s := newShelf(t)
+	program, starts := script(t, `mkdir "$0.busy" || exit 1; "$child" "$1"; rmdir "$0.busy"`)
+	m := New(Config{Program: program})
+	files := []*space.File{s.put(t, "a.jpg", photo(90, 90)), s.put(t, "a.jpg", photo(90, 45))} // two versions
+	var wg sync.WaitGroup
+	for i := range 20 {
+		wg.Go(func() {
+			if got, want := sizeOf(m.Of(t.Context(), files[i%2], Size{Width: 40 + i})), []string{"64x64", "64x32"}[i%2]; got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+	if wg.Wait(); starts() != 2 {
+		t.Errorf("%d children", starts())
+	}
+}
+
+func TestOnlyWhatIsTheFaultOfTheFileIsRemembered(t *testing.T) {
+	file := newShelf(t).put(t, "a.jpg", photo(16, 16))
+	for name, c := range map[string]struct {
+		child    string
+		patience time.Duration
+		never    bool
+	}{
+		"it crashes over the file": {wantsByte + "exit 2", 0, true},
+		"it takes too long":        {"exec sleep 60", 100 * time.Millisecond, true},
+		"it cannot begin":          {"exit 2", 0, false},
+		"the kernel kills it":      {wantsByte + "kill -9 $$", 0, false},
+		"it wants what is not":     {`printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\0'; cat >/dev/null`, 0, false},
+	} {
+		program, _ := script(t, c.child)
+		m := New(Config{Program: program, Patience: c.patience})
+		_, err := m.Of(t.Context(), file, Size{64, 64, true})
+		_, remembered := m.made.get(key{file.Info().ETag(), Size{128, 128, true}})
+		if err == nil || errors.Is(err, ErrNone) != c.never || remembered != c.never {
+			t.Errorf("%s: %v; remembered: %v", name, err, remembered)
+		}
+	}
+}
+
+func TestWhoLeavesEndsTheChild(t *testing.T) {
+	file := newShelf(t).put(t, "a.jpg", photo(16, 16))
+	program, _ := script(t, "exec sleep 60")
+	m := New(Config{Program: program})
+	ctx, end := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer end()
+	if _, err := m.Of(ctx, file, Size{}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+	m.cfg.Program = ""
+	if _, err := m.Of(t.Context(), file, Size{}); err != nil {
+		t.Errorf("afterwards: %v", err)
+	}
+}
+
+// halfThere is a file whose second half is at a box out of reach.
+type halfThere []byte
+
+func (h halfThere) ReadAt(b []byte, at int64) (int, error) {
+	if n := copy(b, h[min(int(at), len(h)/2):len(h)/2]); n < len(b) {
+		return n, space.ErrOwed
+	}
+	return len(b), nil
+}
+
+func TestBytesOutOfReachMayComeLater(t *testing.T) {
+	program, _ := script(t, realChild)
+	b := photo(300, 300)
+	for _, m := range []*Maker{New(Config{}), New(Config{Program: program})} {
+		if _, err := m.decode(t.Context(), &source{file: halfThere(b), size: int64(len(b))}, Size{64, 64, true}); !errors.Is(err, space.ErrOwed) {
+			t.Errorf("with %q: %v", m.cfg.Program, err)
+		}
+	}
+}
+
+func TestAChildGetsNoMoreMemoryThanItsShare(t *testing.T) {
+	program, _ := script(t, `exec "$child" greedy`)
+	if out, err := exec.Command(program).Output(); string(out) != syscall.ENOMEM.Error() {
+		t.Errorf("%s, %v", out, err)
+	}
+}
+
+func TestCan(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		size int64
+		want bool
+	}{
+		{"a.JPG", 60 << 20, true}, {"a.jpg", 101 << 20, false}, {"a.jpg", 0, false}, {"a.png", 60 << 20, false},
+		{"a.heic", 2 << 20, downscale.HEVC}, {"a.mov", 8 << 30, downscale.HEVC}, {"a.pdf", 9, false}, {"a", 9, false},
+	} {
+		if Can(c.name, c.size) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+// BenchmarkOf has children make pictures of 12 megapixels, and of all files that REDHEN_PHOTOS matches.
+func BenchmarkOf(b *testing.B) {
+	s := newShelf(b)
+	files := []*space.File{s.put(b, "12mp.jpg", photo(4032, 3024)), s.put(b, "12mp.heic", heiftest.Still{Width: 4032, Height: 3024}.Bytes())}
+	paths, _ := filepath.Glob(os.Getenv("REDHEN_PHOTOS"))
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			b.Fatal(err)
+		}
+		files = append(files, s.put(b, filepath.Base(path), content))
+	}
+	program, _ := script(b, `PEAK="$0.peak" `+realChild)
+	for _, file := range files {
+		for _, side := range []int{256, 1600} {
+			b.Run(fmt.Sprint(file.Info().Name, "/", side), func(b *testing.B) {
+				before := childrensTime()
+				for b.Loop() {
+					if _, err := New(Config{Program: program}).Of(b.Context(), file, Size{Width: side, Height: side}); err != nil {
+						b.Fatal(err)
+					}
+				}
+				var kB float64
+				peak, _ := os.ReadFile(program + ".peak")
+				fmt.Sscan(string(peak), &kB)
+				b.ReportMetric(kB/1024, "peak-MB")
+				b.ReportMetric((childrensTime()-before).Seconds()/float64(b.N), "cpu-s/op")
+			})
+		}
+	}
+}
+
+func childrensTime() time.Duration {
+	var used syscall.Rusage
+	syscall.Getrusage(syscall.RUSAGE_CHILDREN, &used)
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}

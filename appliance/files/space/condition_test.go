@@ -1,0 +1,43 @@
+package space_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// overtaken has another write stand in the log in front of each.
+type overtaken struct {
+	*spacetest.Store
+	first func()
+}
+
+func (o overtaken) Write(ctx context.Context, by ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
+	o.first()
+	return o.Store.Write(ctx, by, op, insist)
+}
+
+func TestAFoldersIfMatchIsJudgedByTheLog(t *testing.T) {
+	ctx, store := t.Context(), spacetest.New(t)
+	ann := space.New(space.Config{Store: store, Account: "ann", Now: store.Now})
+	bob := space.New(space.Config{Account: "bob", Now: store.Now, Store: overtaken{store, func() {
+		if _, err := ann.Put(ctx, "/d/new", strings.NewReader("x"), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}}})
+	if _, err := ann.Mkdir(ctx, "/d", space.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	d, err := bob.Stat(ctx, "/d")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := bob.Remove(ctx, "/d", space.WriteOptions{IfMatch: []string{d.ETag()}}); err == nil {
+		t.Error("removed under an ETag that it no longer had, with ann's file")
+	}
+}

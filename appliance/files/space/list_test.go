@@ -1,0 +1,43 @@
+package space_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// switching is a store that switches to level 2 behind the first page of a list.
+type switching struct{ *spacetest.Store }
+
+func (s switching) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+	if from != "" && s.Level == 1 {
+		s.Level = 2
+		if _, _, err := s.Write(ctx, "", catalog.Op{Kind: catalog.Tidy}, 0); err != nil {
+			return nil, err
+		}
+	}
+	return s.Store.List(ctx, path, from, limit)
+}
+
+// "ß" is the last name at level 1, and the first at level 2.
+func TestAListMissesNothingWhileNamesAreConverted(t *testing.T) {
+	store := spacetest.New(t)
+	store.Level = 1
+	names := []string{"ß"}
+	for i := range 1000 {
+		names = append(names, fmt.Sprint("t", i))
+	}
+	for _, name := range names {
+		if _, _, err := store.Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: name}, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := space.New(space.Config{Store: switching{store}}).List(t.Context(), "/")
+	if err != nil || len(got) != len(names) || got[0].Name != "ß" {
+		t.Errorf("got %d names of %d, %v", len(got), len(names), err)
+	}
+}

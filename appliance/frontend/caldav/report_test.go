@@ -1,0 +1,103 @@
+package caldav_test
+
+import (
+	"strings"
+	"testing"
+
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/caldav"
+	"redhen/raftnode/fsm/catalog"
+)
+
+func TestSyncTellsWhatHasChanged(t *testing.T) {
+	for _, level := range []uint64{1, catalog.Level} {
+		a := newApp(t)
+		a.store.Level = level
+		for _, uid := range []string{"stays", "changes", "goes", "long-gone", "breaks"} {
+			a.add(personal+uid+".ics", event(uid, "1"))
+		}
+		a.ask("DELETE", personal+"long-gone.ics", "").is(204)
+		token := a.sync(personal, "").token()
+		a.ask("PUT", personal+"changes.ics", event("changes", "2")).is(204)
+		a.ask("DELETE", personal+"goes.ics", "").is(204)
+		a.add(personal+"new.ics", event("new", "1"))
+		if _, err := a.files.Put(t.Context(), "/Calendars/Personal/breaks.ics", strings.NewReader("?"), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		r := a.sync(personal, token)
+		equal(t, r.names(), "breaks.ics=404 goes.ics=404 changes.ics new.ics")
+		equal(t, a.sync(personal, r.token()).names(), "")
+
+		a.door = caldav.New(organizer.New()) // another house, or this one after a start
+		equal(t, a.sync(personal, r.token()).names(), "")
+		a.sync(personal, token).is(403, "valid-sync-token")
+		a.sync(friends, r.token()).is(403, "valid-sync-token")
+	}
+}
+
+// The program that brought it has it, though no list ever had.
+func TestSyncTellsOfWhatCameAndWentBetweenTwoLooks(t *testing.T) {
+	a := newApp(t)
+	token := a.sync(personal, "").token()
+	a.add(personal+"brief.ics", event("brief", "1"))
+	a.ask("DELETE", personal+"brief.ics", "").is(204)
+	equal(t, a.sync(personal, token).names(), "brief.ics=404")
+}
+
+func TestQueriesOfCalendars(t *testing.T) {
+	a := newApp(t)
+	a.add(personal+"once.ics", entry("VEVENT", "once", "DTSTART:20260325T100000Z", "DURATION:PT1H", "SUMMARY:Große Wäsche", `ATTENDEE;PARTSTAT=ACCEPTED:mailto:a@example.com`))
+	a.add(personal+"yearly.ics", entry("VEVENT", "yearly", "DTSTART;VALUE=DATE:19800412", "RRULE:FREQ=YEARLY", "BEGIN:VALARM", "TRIGGER:-PT1H", "END:VALARM"))
+	a.add(personal+"open.ics", entry("VTODO", "open"))
+	a.add(personal+"done.ics", entry("VTODO", "done", "DUE:20260101T000000Z", "COMPLETED:20260101T000000Z"))
+	events := func(tests string) string { return `<C:comp-filter name="VEVENT">` + tests + "</C:comp-filter>" }
+	night := events(`<C:time-range start="20260411T230000Z" end="20260411T233000Z"/>`)
+	for _, c := range [][2]string{
+		{"", "done.ics once.ics open.ics yearly.ics"},
+		{events(""), "once.ics yearly.ics"},
+		{events("<C:is-not-defined/>"), "done.ics open.ics"},
+		{events(`<C:time-range start="20260325T105900Z" end="20260326T000000Z"/>`), "once.ics"},
+		{events(`<C:time-range start="20260325T110000Z"/>`), "yearly.ics"},
+		{events(`<C:time-range end="19800101T000000Z"/>`), ""},
+		{night, ""},
+		{events(`<C:comp-filter name="VALARM"/>`), "yearly.ics"},
+		{events(`<C:prop-filter name="summary"><C:text-match>WÄSCHE</C:text-match></C:prop-filter>`), "once.ics"},
+		{events(`<C:prop-filter name="UID"><C:text-match collation="i;octet" negate-condition="yes">once</C:text-match></C:prop-filter>`), "yearly.ics"},
+		{events(`<C:prop-filter name="ATTENDEE"><C:param-filter name="PARTSTAT"><C:text-match>DECLINED</C:text-match></C:param-filter></C:prop-filter>`), ""},
+		{`<C:comp-filter name="VTODO"><C:prop-filter name="COMPLETED"><C:is-not-defined/></C:prop-filter></C:comp-filter>`, "open.ics"},
+		{`<C:comp-filter name="VTODO"><C:time-range start="20260201T000000Z"/></C:comp-filter>`, "open.ics"},
+	} {
+		if got := a.query(c[0]).names(); got != c[1] {
+			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
+		}
+	}
+	a.proppatch(personal, "<C:calendar-timezone>BEGIN:VCALENDAR&#13;\nBEGIN:VTIMEZONE&#13;\nTZID:Europe/Berlin&#13;\nEND:VTIMEZONE\nEND:VCALENDAR</C:calendar-timezone>")
+	equal(t, a.query(night).names(), "yearly.ics")
+	a.query(events(`<C:time-range start="soon"/>`)).is(403, "valid-filter")
+	a.query(events(`<C:prop-filter name="UID"><C:text-match collation="i;odd">a</C:text-match></C:prop-filter>`)).is(403, "supported-collation")
+	a.query(strings.Repeat(events(""), 200)).is(403, "supported-filter")
+	a.report(personal, "C:free-busy-query", "").is(403, "supported-report")
+}
+
+func TestQueriesOfAddressBooks(t *testing.T) {
+	a := newApp(t)
+	a.add(friends+"ann.vcf", card("ann", "FN:Änn Test", "item1.EMAIL;TYPE=INTERNET,WORK:ann@example.com"))
+	a.add(friends+"ben.vcf", card("ben", "FN:Ben Test", "TEL:1"))
+	name := func(how, text string) string {
+		return `<R:prop-filter name="FN"><R:text-match collation="i;unicode-casemap" match-type="` + how + `">` + text + "</R:text-match></R:prop-filter>"
+	}
+	for _, c := range [][2]string{
+		{"<R:filter/>", "ann.vcf ben.vcf"},
+		{"<R:filter>" + name("starts-with", "än") + "</R:filter>", "ann.vcf"},
+		{"<R:filter>" + name("equals", "ben") + "</R:filter>", ""},
+		{"<R:filter>" + name("starts-with", "än") + `<R:prop-filter name="TEL"/></R:filter>`, "ann.vcf ben.vcf"},
+		{`<R:filter test="allof">` + name("ends-with", "test") + `<R:prop-filter name="TEL"/></R:filter>`, "ben.vcf"},
+		{`<R:filter><R:prop-filter name="EMAIL"><R:param-filter name="TYPE"><R:text-match match-type="equals">work</R:text-match></R:param-filter></R:prop-filter></R:filter>`, "ann.vcf"},
+		{"<R:filter/><R:limit><R:nresults>1</R:nresults></R:limit>", "ann.vcf Personal=507"},
+	} {
+		if got := a.report(friends, "R:addressbook-query", props("getetag R:address-data")+c[0]).names(); got != c[1] {
+			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
+		}
+	}
+}

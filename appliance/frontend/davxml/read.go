@@ -1,0 +1,168 @@
+package davxml
+
+import (
+	"redhen/appliance/files/budget"
+
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/net/html/charset"
+)
+
+// Limits of a request's document. A program may ask for all events of a calendar by their addresses.
+const (
+	maxBody     = 8 << 20
+	maxElements = 100_000
+	maxAttrs    = 200_000
+	maxDepth    = 32
+	maxAsked    = 256
+)
+
+// Element is one of a request. All methods take a nil one for an empty one.
+type Element struct {
+	Name     xml.Name
+	Attrs    []xml.Attr
+	Children []*Element
+	text     []byte
+}
+
+// ErrTooLarge is the cause of a Refusal for a document beyond the limits.
+var ErrTooLarge = errors.New("davxml: document is too large")
+
+// Read returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
+func Read(r *http.Request) (*Element, error) {
+	b, err := budget.ReadText(r.Context(), r.Body, r.ContentLength, maxBody)
+	var top *Element
+	if err == nil {
+		top, err = parse(b)
+	}
+	switch {
+	case errors.Is(err, budget.ErrSpent):
+		return nil, &Refusal{Status: http.StatusServiceUnavailable, Err: err}
+	case errors.Is(err, budget.ErrTooLarge), errors.Is(err, ErrTooLarge):
+		return nil, &Refusal{Status: http.StatusRequestEntityTooLarge, Err: ErrTooLarge}
+	case err != nil:
+		return nil, &Refusal{Status: http.StatusBadRequest}
+	}
+	return top, nil
+}
+
+func parse(b []byte) (*Element, error) {
+	if bytes.Count(b, []byte("=")) > maxAttrs { // the decoder allocates all attributes of an element at once
+		return nil, ErrTooLarge
+	}
+	d := xml.NewDecoder(bytes.NewReader(b))
+	d.CharsetReader = charset.NewReaderLabel
+	open := []*Element{{}}
+	for count := 0; count <= maxElements && len(open) <= maxDepth; {
+		t, err := d.Token()
+		if err == io.EOF {
+			return open[0].First(), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		in := open[len(open)-1]
+		switch t := t.(type) {
+		case xml.StartElement:
+			e := &Element{Name: t.Name, Attrs: t.Attr}
+			in.Children, open = append(in.Children, e), append(open, e)
+			count++
+		case xml.EndElement:
+			open = open[:len(open)-1]
+		case xml.CharData:
+			in.text = append(in.text, t...)
+		}
+	}
+	if len(open) > maxDepth {
+		return nil, errors.New("davxml: nested too deeply")
+	}
+	return nil, ErrTooLarge
+}
+
+// Is reports whether the element has this name.
+func (e *Element) Is(space, local string) bool { return e != nil && e.Name == Name(space, local) }
+
+// First returns the first child, nil when there is none.
+func (e *Element) First() *Element {
+	if e == nil || len(e.Children) == 0 {
+		return nil
+	}
+	return e.Children[0]
+}
+
+// Child returns the first child of a name, nil when there is none.
+func (e *Element) Child(space, local string) *Element {
+	if all := e.All(space, local); len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+// All returns the children of a name.
+func (e *Element) All(space, local string) (all []*Element) {
+	if e == nil {
+		return nil
+	}
+	for _, c := range e.Children {
+		if c.Is(space, local) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Text returns the element's own text, without space around it.
+func (e *Element) Text() string {
+	if e == nil {
+		return ""
+	}
+	return strings.TrimSpace(string(e.text))
+}
+
+// Attr returns the value of an attribute, empty when there is none.
+func (e *Element) Attr(local string) string {
+	if e != nil {
+		for _, a := range e.Attrs {
+			if a.Name.Local == local && a.Name.Space == "" {
+				return a.Value
+			}
+		}
+	}
+	return ""
+}
+
+// Asked are the properties that a request wants.
+type Asked struct {
+	// Names are those that it names; none means the usual ones.
+	Names []xml.Name
+	// OnlyNames says that it wants no values.
+	OnlyNames bool
+}
+
+// AskedIn returns what the children of a propfind, a report or a select ask for.
+func AskedIn(e *Element) (a Asked) {
+	a.OnlyNames = e.Child(DAV, "propname") != nil
+	if prop := e.Child(DAV, "prop"); prop != nil {
+		for _, c := range prop.Children[:min(len(prop.Children), maxAsked)] {
+			if writable(c.Name) {
+				a.Names = append(a.Names, c.Name)
+			}
+		}
+	}
+	return a
+}
+
+// writable reports whether an element of an answer can have the name. Package xml reads more than that:
+// a colon too many, a digit behind the prefix, the namespaces that XML keeps for itself.
+func writable(n xml.Name) bool {
+	first, _ := utf8.DecodeRuneInString(n.Local)
+	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&
+		n.Space != "http://www.w3.org/XML/1998/namespace" && n.Space != "http://www.w3.org/2000/xmlns/"
+}

@@ -1,0 +1,89 @@
+package access
+
+import (
+	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+const base = "/~eggs/=T/"
+
+func TestAddressesFromTheTopStayInTheSite(t *testing.T) {
+	for _, want := range []string{ // § is a slash that becomes the base
+		`<a href="§">x</a><A HREF='§a b'>x</A><img src=§a.png alt="/b"><a href=§>x</a>`,
+		`<a href="//elsewhere.example/"></a><a href="/~choir/"></a><a href="a/b"></a><a href="https://e.example/a"></a>`,
+		`<img srcset="§a.png 1x, §b,/c.png 2x" data-src="/d" title='src="/e"'>`,
+		`<style>@import "§a.css"; p { background: URL( '§b.png'), url(//c/d), url(e/f) }</style>url(/g)`,
+		`<p style="background: url(§a.png)">href="/b"<!-- <a href="/c"> --><textarea><a href="/d"></textarea>`,
+		`<meta http-equiv="refresh" content="0; URL=§new"><meta content="/a"><noscript><img src="§a"></noscript>`,
+		"\xef\xbb\xbf<p>Gr\xfc\xdfe\r\n<a\r\nhref = \"§\xe4\">&amp;<a href=\"/half",
+	} {
+		if got := rebasePage([]byte(strings.ReplaceAll(want, "§", "/")), base); string(got) != strings.ReplaceAll(want, "§", base) {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestScriptsAreLeftAsTheyAre(t *testing.T) {
+	script := `<script>x = '<a href="/a">'</script><script src="b.js"></script>`
+	got := string(rebasePage([]byte("<p>"+script), base))
+	if !strings.HasSuffix(got, script) || strings.Count(got, "importmap") != 1 || !strings.HasPrefix(got, "<p><script data-base") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestAnAnswerStaysSealedAndWhole(t *testing.T) {
+	small, large := `<a href="/">`, `<a href="/">`+strings.Repeat("x", maxRebased)
+	for _, c := range []struct{ kind, encoding, body, want string }{
+		{"text/html; charset=utf-8", "", small, `<a href="` + base + `">`},
+		{"text/html", "gzip", small, `<a href="` + base + `">`},
+		{"text/plain", "", small, small},
+		{"text/html", "", large, large},
+	} {
+		rec := httptest.NewRecorder()
+		w, body := &rebased{ResponseWriter: rec, base: base, reserve: func(int64) error { return nil }}, []byte(c.body)
+		if c.encoding != "" {
+			body = pack(body)
+		}
+		for name, value := range map[string]string{"Content-Type": c.kind, "Content-Encoding": c.encoding, "Content-Security-Policy": "img-src *", "Set-Cookie": "a=b"} {
+			w.Header().Set(name, value)
+		}
+		w.Write(body[:5])
+		w.Write(body[5:])
+		w.finish()
+		got, h := rec.Body.Bytes(), rec.Result().Header
+		if c.encoding != "" {
+			got, _ = (&rebased{held: got, reserve: w.reserve}).unpack()
+		}
+		if string(got) != c.want || rec.Code != http.StatusOK || h.Get("Content-Security-Policy") != sandbox || h.Get("Set-Cookie") != "" {
+			t.Errorf("%s %s: got %.60q with %v", c.kind, c.encoding, got, h)
+		}
+	}
+}
+
+// FuzzRebase: with a slash for the base, a page without scripts stays as it is.
+func FuzzRebase(f *testing.F) {
+	for _, seed := range []string{`<a href="/a"><style>url(/b)</style>`, "<a\x00 src=/", `<img srcset=", /`, "<noscript><plaintext>"} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, page []byte) {
+		if got := rebasePage(page, "/"); !bytes.Equal(got, page) && !bytes.Contains(got, []byte(rebaseScript)) {
+			t.Errorf("%q became %q", page, got)
+		}
+	})
+}
+
+// FuzzAddress: no address leads a browser to another host, or a site's side above its top.
+func FuzzAddress(f *testing.F) {
+	for _, seed := range []string{"/", "/=key//e.example", "/%3Ddraft/a%20b", "/a/%2e%2e/b", "/=/%5ce.example", "/%zz"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, rest string) {
+		a, ok := parseAddress(rest)
+		if ok && (strings.HasPrefix(a.raw, "/") || strings.Contains(a.raw, `\`) || a.path[0] != '/' || strings.Contains(a.path+"/", "/../")) {
+			t.Errorf("%q gives %+v", rest, a)
+		}
+	})
+}

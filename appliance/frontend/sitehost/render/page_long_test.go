@@ -1,0 +1,41 @@
+//go:build long
+
+package render
+
+import (
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/feature/site"
+)
+
+// Debian's python3-feedparser is what many feed readers are built on.
+func TestAFeedReaderReadsTheFeed(t *testing.T) {
+	w := newWorld(t, files{"index.md": "# Hens & <Co\n\nAll about the hens"})
+	w.get("").lacks("feed.xml", "<nav")
+	w.get("feed.xml").is(404)
+	w.put(site.Public, files{"news/2026-03-01 Grüße.md": "# One ]]> \\<b\\> \x01\n\nSee [this](../about) and ![a hen](hen.jpg)", "news/b.md": "---\ndate: 2026-04-02T10:00:00+02:00\n---\nTwo"})
+	feed := w.get("feed.xml").is(200).says("Content-Type", "application/atom+xml; charset=utf-8").Body.String()
+	ids := regexp.MustCompile(`<id>.*</id>`)
+	w.visit.Origin, w.visit.Base = "https://eggs.example", "/"
+	w.get("feed.xml").has(ids.FindAllString(feed, -1)...).has("https://eggs.example/news/b").lacks("box.test")
+
+	const python = "/usr/bin/python3"
+	reader := exec.Command(python, "-X", "utf8", "-c", `import feedparser, sys
+f = feedparser.parse(sys.stdin.buffer.read())
+print(f.version, bool(f.bozo), f.feed.title, f.feed.link, f.feed.language, len({e.id for e in f.entries}))
+for e in f.entries: print(e.title, e.link, e.updated_parsed[:4], e.content[0].value)`)
+	reader.Stdin = strings.NewReader(feed)
+	got, err := reader.CombinedOutput()
+	want := `atom10 False Hens & <Co http://box.test/~eggs/ en 2
+B http://box.test/~eggs/news/b (2026, 4, 2, 8) <p>Two</p>
+One ]]> <b> ` + "\ufffd" + ` http://box.test/~eggs/news/2026-03-01%20Gr%C3%BC%C3%9Fe (2026, 3, 1, 12) <p class="lead">See <a href="http://box.test/~eggs/about">this</a> and <img alt="a hen" src="http://box.test/~eggs/news/hen.jpg" /></p>
+`
+	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
+		t.Errorf("%v\n%s", err, diff)
+	}
+}

@@ -1,0 +1,60 @@
+package zipstream
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+)
+
+func TestAGoodNameKeepsItsPlace(t *testing.T) {
+	var n Names
+	names := [][2]string{
+		{"a:b.txt", "a_b (2).txt"}, {"a_b.txt", "a_b.txt"}, {"A?B.txt.", "A_B (3).txt"}, {`..\..\start.bat`, "______start.bat"},
+		{"COM¹.txt", "_COM¹.txt"}, {"conin$", "_conin$"}, {"ς", "ς"}, {"Σ", "Σ (2)"}, {"...", "_"},
+	}
+	for _, name := range names {
+		n.Keep(name[0])
+	}
+	for _, name := range names {
+		if got := n.Free(name[0]); got != name[1] {
+			t.Errorf("%q: got %q, want %q", name[0], got, name[1])
+		}
+	}
+}
+
+func FuzzNames(f *testing.F) {
+	for _, s := range []string{`C:\x`, ".. ", "nul .txt", "a\x00\n", "\xff", "con." + strings.Repeat("x", 251), strings.Repeat("ä", 125) + "x.txt"} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		var n Names
+		a, b := n.Free(name), n.Free(name)
+		for _, got := range []string{a, b} {
+			if a == b || got == "" || len(got) > maxName || !utf8.ValidString(got) || strings.ContainsAny(got, "\\/:\x00\n") ||
+				strings.TrimRight(got, ". ") != got || device.MatchString(got) {
+				t.Errorf("%q became %q", name, got)
+			}
+		}
+	})
+}
+
+func TestALargeZipOpensWithoutWhatWasDropped(t *testing.T) {
+	var b bytes.Buffer
+	z := New(&b)
+	const n = 1 << 16
+	for i := range n {
+		z.Top().Folder(fmt.Sprint(i), time.Time{})
+	}
+	_, err := z.Top().File("part", time.Time{}, false)
+	if err := errors.Join(err, z.Drop(), z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len())); err != nil || len(r.File) != n {
+		t.Errorf("it does not open with %d entries: %v", n, err)
+	}
+}

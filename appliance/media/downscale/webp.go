@@ -1,0 +1,39 @@
+package downscale
+
+import (
+	"bytes"
+	"encoding/binary"
+	"image"
+)
+
+// chunk returns the body of a part of a WebP (RFC 9649), nil if it has none.
+func chunk(b []byte, name string) []byte {
+	for b = b[min(12, len(b)):]; len(b) >= 8; {
+		n := int(min(uint64(binary.LittleEndian.Uint32(b[4:])), uint64(len(b)-8)))
+		if string(b[:4]) == name {
+			return bytes.TrimPrefix(b[8:][:n], []byte("Exif\x00\x00"))
+		}
+		b = b[min(8+n+n&1, len(b)):]
+	}
+	return nil
+}
+
+// stretch brings a lossy WebP into the full range: its black is 16 and its white 235, which
+// the decoder does not tell.
+func stretch(img image.Image) {
+	if clear, ok := img.(*image.NYCbCrA); ok {
+		img = &clear.YCbCr
+	}
+	p, ok := img.(*image.YCbCr)
+	if !ok {
+		return
+	}
+	for i, v := range p.Y {
+		p.Y[i] = byte(min(max(((int(v)-16)*255+109)/219, 0), 255))
+	}
+	for _, plane := range [][]byte{p.Cb, p.Cr} {
+		for i, v := range plane {
+			plane[i] = byte(min(max((int(v)*255-128*31+112)/224, 0), 255))
+		}
+	}
+}

@@ -1,0 +1,60 @@
+//go:build long
+
+package ifaddr
+
+import (
+	"context"
+	"os/exec"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// alone moves the test's goroutine into a network namespace of its own, which ends with it:
+// its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
+func alone(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath("ip"); err != nil {
+		t.Fatal("ip is not installed: make setup")
+	}
+	runtime.LockOSThread()
+	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
+		t.Fatalf("this machine gives no network namespace: %v", err)
+	}
+}
+
+// ip runs commands of ip(8), and returns what they say.
+func ip(t *testing.T, commands ...string) string {
+	t.Helper()
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("ip %q: %v: %s", commands, err, out)
+	}
+	return string(out)
+}
+
+// Rule: nothing of a network stays when its lease has ended, and the interface is fit for the next.
+func TestALeaseLeavesNothing(t *testing.T) {
+	alone(t)
+	ip(t, "link add lan type veth peer name port", "link set lan up", "link set port up")
+	ended, end := context.WithCancel(t.Context())
+	end()
+	for range 2 {
+		if err := Set("port", "192.0.2.7/24"); err != nil {
+			t.Fatal(err)
+		}
+		ip(t, "route add default via 192.0.2.1", "addr add 2001:db8::7/64 dev port nodad", "route add default via fe80::1 dev port")
+		if err := Lease(ended, nil, "dhcp", "port", 0); err != nil {
+			t.Fatal(err)
+		}
+		left := ip(t, "addr show", "route show table all")
+		for _, old := range []string{"192.0.2.", "2001:db8:", "default via"} {
+			if strings.Contains(left, old) {
+				t.Fatalf("%s is left:\n%s", old, left)
+			}
+		}
+	}
+}

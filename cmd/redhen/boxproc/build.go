@@ -1,0 +1,42 @@
+package boxproc
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// ProgramVariable is the environment variable that holds the path of redhen in end-to-end tests.
+const ProgramVariable = "REDHEN_TEST_PROGRAM"
+
+// Build builds redhen into dir, with flags for go build, and returns its path.
+func Build(dir string, flags ...string) (string, error) {
+	path := filepath.Join(dir, "redhen")
+	args := append([]string{"build", "-o", path}, flags...)
+	if out, err := exec.Command("go", append(args, "redhen/cmd/redhen")...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build redhen: %w\n%s", err, out)
+	}
+	return path, nil
+}
+
+// WithProgram runs tests with [ProgramVariable] set, and returns their exit code. It builds redhen
+// unless the variable is set already.
+func WithProgram(tests func() int) int {
+	if os.Getenv(ProgramVariable) != "" {
+		return tests()
+	}
+	dir, err := os.MkdirTemp("", "redhen-program-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+	path, err := Build(dir)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	os.Setenv(ProgramVariable, path)
+	return tests()
+}

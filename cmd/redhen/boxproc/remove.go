@@ -1,0 +1,18 @@
+package boxproc
+
+import (
+	"os"
+	"time"
+)
+
+// Remove removes a folder into which processes may still write while they end.
+func Remove(dir string) error {
+	var err error
+	for range 600 {
+		if err = os.RemoveAll(dir); err == nil {
+			return nil
+		}
+		time.Sleep(100 * time.Millisecond) // real processes
+	}
+	return err
+}

@@ -1,0 +1,19 @@
+//go:build e2e
+
+package browser
+
+import (
+	"os"
+	"testing"
+
+	"redhen/cmd/redhen/boxproc"
+)
+
+// Where the tests of this folder find and leave things that are built.
+const (
+	outDir  = "../../../../out"
+	screens = outDir + "/screens"
+	axePath = outDir + "/node/node_modules/axe-core/axe.min.js"
+)
+
+func TestMain(m *testing.M) { os.Exit(boxproc.WithProgram(m.Run)) }

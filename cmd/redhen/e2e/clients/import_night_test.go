@@ -1,0 +1,78 @@
+//go:build night
+
+package clients
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/provision/statedir"
+	"redhen/provision/testtier"
+)
+
+// BenchmarkImportMemory imports 2,000 HEIC photos. The box and its child processes together must
+// stay below 512 MB.
+func BenchmarkImportMemory(t *testing.B) {
+	const photos = 2000
+	dir := t.TempDir()
+	importertest.HEIC(t, dir, photos, min(40, photos), 4032, 3024)
+	c := newCircle(t, 1)
+	idle, begun, ended := residentWithChildren(c.boxes[0].PID()), time.Now(), make(chan string, 1)
+	go func() {
+		said, _ := c.imports("", "--yes", dir)
+		ended <- said
+	}()
+	peak, tick := idle, time.NewTicker(20*time.Millisecond)
+	defer tick.Stop()
+	for ; len(ended) == 0; <-tick.C {
+		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
+	}
+	said := <-ended
+	first, _, _ := strings.Cut(said, "\n")
+	t.Logf("%s In %.0f s; resident: %d MB before, at most %d MB", first, time.Since(begun).Seconds(), idle/1e6, peak/1e6)
+	var prints int64
+	for grew, end := time.Now(), time.Now().Add(time.Minute); time.Since(grew) < 15*time.Second && time.Now().Before(end); <-tick.C {
+		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
+		if now := bytesIn(filepath.Join(c.boxes[0].Dir, statedir.Prints)); now != prints {
+			prints, grew = now, time.Now()
+		}
+	}
+	t.Logf("with up to a minute more, in which prints were made (%d kB): at most %d MB", prints/1e3, peak/1e6)
+	if n, err := c.photosHeld(c.ctx); n != photos {
+		t.Errorf("%d came (%v):\n%s", n, err, said)
+	}
+	testtier.Limit(t, "peak", int64(peak), 512e6)
+}
+
+func bytesIn(dir string) (bytes int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+// residentWithChildren is in bytes; a process that has just ended has none.
+func residentWithChildren(pid int) (bytes int64) {
+	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	var size, pages int64
+	fmt.Sscan(string(statm), &size, &pages)
+	bytes = pages * int64(os.Getpagesize())
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, list := range lists {
+		children, _ := os.ReadFile(list)
+		for child := range strings.FieldsSeq(string(children)) {
+			n, _ := strconv.Atoi(child)
+			bytes += residentWithChildren(n)
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,98 @@
+//go:build night
+
+package nat
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/public/domain"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier"
+)
+
+// startUPnP runs miniupnpd on the router of a home, with the chains that its nft_init.sh makes.
+func startUPnP(t *testing.T, h *Home) {
+	t.Helper()
+	nft := "ip netns exec " + h.Router + " nft add "
+	err := h.lab.all(nft+"table inet filter", nft+"chain inet filter miniupnpd",
+		nft+"chain inet filter prerouting_miniupnpd", nft+"chain inet filter postrouting_miniupnpd")
+	dir := t.TempDir()
+	config := filepath.Join(dir, "miniupnpd.conf")
+	if err == nil {
+		err = os.WriteFile(config, []byte("ext_ifname=wan\nlistening_ip=lan\nenable_upnp=yes\nenable_natpmp=no\nuuid=00000000-0000-4000-8000-000000000001\n"), 0o600)
+	}
+	cmd := exec.Command("ip", "netns", "exec", h.Router, testtier.Tool(t, "miniupnpd"), "-d", "-f", config, "-P", filepath.Join(dir, "pid"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+	})
+}
+
+func TestUPnP_MapsWebPortsOnlyWithAName(t *testing.T) {
+	h, err := lab(t).Home(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	startUPnP(t, h)
+	upnpc := func(args ...string) []byte {
+		out, _ := exec.Command("ip", append([]string{"netns", "exec", h.Box, testtier.Tool(t, "upnpc")}, args...)...).CombinedOutput() // awaitPorts shows it
+		return out
+	}
+	awaitPorts := func(when string, want ...string) {
+		t.Helper()
+		for begun := time.Now(); ; time.Sleep(lookEvery) {
+			var got []string
+			list := upnpc("-l")
+			for _, m := range regexp.MustCompile(`TCP +\d+->192.168.1.2:(\d+)`).FindAllSubmatch(list, -1) {
+				got = append(got, string(m[1]))
+			}
+			if slices.Sort(got); slices.Equal(got, want) {
+				return
+			} else if time.Since(begun) > patience {
+				t.Fatalf("%s, the router maps %q, want %q:\n%s", when, got, want, list)
+			}
+		}
+	}
+	upnpc("-e", "libp2p", "-a", "192.168.1.2", "80", "31000", "TCP")
+	awaitPorts("after an earlier release", "80")
+
+	dir := t.TempDir()
+	b, err := boxproc.Start(t.Context(), boxproc.Config{
+		Program: os.Getenv(boxproc.ProgramVariable), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
+		HTTP: "127.0.0.1:80", LAN: true, P2P: 4717, Namespace: h.Box, Flags: []string{"--no-lan=false", "--https", ":443"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Stop()
+	awaitPorts("unclaimed", "4717")
+	if err := b.Found(t.Context(), api.Found{Circle: "Hens", House: "House", Box: "box", Keeper: api.Keeper{Login: "mia", Password: password}}); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(15 * time.Second) // longer than the box takes to change its mappings
+	awaitPorts("without a name", "4717")
+	name := domain.Settings{Domain: "hens.example.org", Provider: domain.ByHand, Authority: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
+	if err := b.SetName(t.Context(), name); err != nil {
+		t.Fatal(err)
+	}
+	awaitPorts("with a name", "443", "4717", "80")
+	if err := b.RemoveName(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	awaitPorts("after the name was removed", "4717")
+}

@@ -1,0 +1,45 @@
+package memtrim
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"runtime/debug"
+	"strconv"
+	"strings"
+)
+
+// limitPercent of the memory is for the Go runtime. The rest is for the page cache, which holds
+// the states, and for the processes that decode pictures.
+const limitPercent = 60
+
+// SetLimit has the garbage collector keep the process within the memory that it can have, unless
+// GOMEMLIMIT says otherwise.
+func SetLimit() {
+	if have := available(os.DirFS("/")); have > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(have / 100 * limitPercent)
+	}
+}
+
+// available returns the least of the machine's memory, the limits of this process's control groups
+// and its limit on data, in bytes. It is zero if none can be read.
+func available(root fs.FS) (least int64) {
+	consider := func(file, label string, unit int64) {
+		text, _ := fs.ReadFile(root, file) // a missing file sets no limit
+		_, rest, _ := strings.Cut(string(text), label)
+		word, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+		if n, err := strconv.ParseInt(word, 10, 64); err == nil && n > 0 && (least == 0 || n*unit < least) {
+			least = n * unit
+		}
+	}
+	consider("proc/meminfo", "MemTotal:", 1<<10)
+	consider("proc/self/limits", "Max data size", 1)
+	consider("sys/fs/cgroup/memory/memory.limit_in_bytes", "", 1) // version 1, in a container
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
+	_, group, _ := strings.Cut(string(groups), "0::")
+	for group = path.Clean("/" + strings.TrimSpace(group)); ; group = path.Dir(group) {
+		if consider(path.Join("sys/fs/cgroup", group, "memory.max"), "", 1); group == "/" {
+			return least
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/images/build"
+)
+
+func keyFile(t *testing.T, key any) string {
+	t.Helper()
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "key.pem")
+	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestKeysThatSign(t *testing.T) {
+	_, good, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := readKey(keyFile(t, good)); err != nil || !got.Equal(good) {
+		t.Errorf("an Ed25519 key: %v", err)
+	}
+	other, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	junk := filepath.Join(t.TempDir(), "junk")
+	if err := os.WriteFile(junk, []byte("no key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{keyFile(t, other), junk, "/no/such/key"} {
+		if _, err := readKey(path); err == nil {
+			t.Errorf("%s signs", path)
+		}
+	}
+}
+
+// The next key is trusted before it signs; what signs is no secret that lies about for that.
+func TestKeysThatAreTrusted(t *testing.T) {
+	next, signer, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.MarshalPKIXPublicKey(next)
+	if err != nil {
+		t.Fatal(err)
+	}
+	public := filepath.Join(t.TempDir(), "next.pub")
+	if err := os.WriteFile(public, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c, _, err := order(t.Context(), []string{"-trust", public, "-trust", public}, io.Discard)
+	if err != nil || len(c.Trust) != 2 || !c.Trust[0].Equal(next) {
+		t.Errorf("%d keys, %v", len(c.Trust), err)
+	}
+	if _, _, err := order(t.Context(), []string{"-trust", keyFile(t, signer)}, io.Discard); err == nil || !strings.Contains(err.Error(), "want a PUBLIC KEY") {
+		t.Errorf("a private key for a public one: %v", err)
+	}
+	if _, err := readKey(public); err == nil || !strings.Contains(err.Error(), "want a PRIVATE KEY") {
+		t.Errorf("a public key signs: %v", err)
+	}
+}
+
+// Who publishes what nobody can update, or get, is told before people have it.
+func TestRemindersBeforeItIsPublic(t *testing.T) {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	trust := []ed25519.PublicKey{key.Public().(ed25519.PublicKey)}
+	for _, c := range []struct {
+		name string
+		made build.Config
+		want string
+	}{
+		{"an image", build.Config{}, "never be updated"},
+		{"an image that trusts somebody", build.Config{Trust: trust}, ""},
+		{"a release without an address", build.Config{Key: key}, "on this computer alone"},
+		{"a release", build.Config{Key: key, Address: "https://redhen.example/1.0/"}, ""},
+	} {
+		got := strings.Join(reminders(c.made), "\n")
+		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Contains(got, "\n") {
+			t.Errorf("%s: %q, want %q alone", c.name, got, c.want)
+		}
+	}
+}
+
+func TestNothingIsBakedForNonsense(t *testing.T) {
+	for _, args := range [][]string{{"-boards", "toaster"}, {"-key", "/no/such/key"}, {"-nonsense"}, {"-number", "many"}, {"-number", "2"}, {"-url", "redhen.example"}} {
+		if err := run(t.Context(), append(args, "-out", t.TempDir()), io.Discard, io.Discard); err == nil {
+			t.Errorf("%q: done", args)
+		}
+	}
+}

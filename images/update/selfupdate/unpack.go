@@ -1,0 +1,57 @@
+package selfupdate
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/diskfs/go-diskfs/backend/file"
+	"github.com/diskfs/go-diskfs/filesystem/squashfs"
+)
+
+// InRoot is the name of the program in the root of an image. Installed boxes take it from
+// there, so that they and boxes with cards hand each other the same update files.
+const InRoot = "user/redhen"
+
+// Unpack copies the program out of the squashfs of a root into a file, which is on the disk
+// and whole when it returns its stamp.
+func Unpack(root, to string) (Stamp, error) {
+	if err := unpack(root, to); err != nil {
+		return Stamp{}, fmt.Errorf("unpack program: %w", err)
+	}
+	return ReadStamp(to)
+}
+
+func unpack(root, to string) error {
+	f, err := os.Open(root)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	st, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	files, err := squashfs.Read(file.New(f, true), st.Size(), 0, 0)
+	if err != nil {
+		return err
+	}
+	program, err := files.Open(InRoot)
+	if err != nil {
+		return err
+	}
+	defer program.Close()
+	return write(to, program, 0o755)
+}
+
+// write puts a file on the disk.
+func write(path string, content io.Reader, mode fs.FileMode) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Sync(), f.Close())
+}

@@ -1,0 +1,77 @@
+package translit
+
+import (
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// Hebrew and Arabic leave most vowels out. Names that many people bear, and some words of
+// addresses, are known by heart; in others a consonant that could not be said gets an a.
+var semiticTable = table(`^ال al ^וו v ^ב b ^ו v ^י y ^א a ^ע a ^ה h ^و w ^ي y ^ی y ^ع a ה$ a ית$ it
+		א a ב v ג g ד d ה h ו o ז z ח h ט t י i כ k ך kh ל l מ m ם m נ n ן n ס s ע a פ p ף f צ ts ץ ts ק k ר r ש sh ת t
+		ا a أ a إ i آ a ٱ a ء - ب b ت t ث th ج j ح h خ kh د d ذ dh ر r ز z س s ش sh ص s ض d ط t ظ z ع a غ gh ف f ق q
+		ك k ل l م m ن n ه h و u ي i ى a ة a ئ i ؤ u پ p چ ch ژ zh گ g ک k ی i ٹ t ڈ d ڑ r ں n ے e ہ h ھ h ۀ a
+		َ a ُ u ِ i`)
+
+func readSemitic(word string) string {
+	plain := withoutMarks(word)
+	if known := reading("he", plain) + reading("ar", plain); known != "" {
+		return known
+	}
+	if rest, ok := strings.CutPrefix(plain, "ال"); ok && reading("ar", rest) != "" {
+		return "al" + reading("ar", rest)
+	}
+	return sayable(semiticTable.Replace("^" + word + "$"))
+}
+
+// withoutMarks drops vowel signs and other marks, and writes Persian letters as Arabic ones.
+func withoutMarks(word string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case norm.NFD.PropertiesString(string(r)).CCC() != 0:
+			return -1
+		case r == 'ی':
+			return 'ي'
+		case r == 'ک':
+			return 'ك'
+		}
+		return r
+	}, word)
+}
+
+// sayable puts an a between consonants, unless the first of them ends a syllable.
+func sayable(s string) string {
+	var b strings.Builder
+	begins := false // the last sound begins a syllable
+	for _, c := range sounds(s) {
+		vowel := strings.Contains("aeiou", c)
+		if begins && !vowel {
+			b.WriteByte('a')
+		}
+		begins = !vowel && !endsInVowel(b.String())
+		b.WriteString(c)
+	}
+	return b.String()
+}
+
+func endsInVowel(s string) bool { return s != "" && strings.ContainsAny(s[len(s)-1:], "aeiou") }
+
+// sounds cuts letters into sounds: sh, th, kh, gh, ch, zh, dh and ts are one each.
+func sounds(s string) (list []string) {
+	for _, r := range s {
+		c, last := string(r), ""
+		if r < 'a' || r > 'z' {
+			continue
+		}
+		if len(list) > 0 {
+			last = list[len(list)-1]
+		}
+		if pair := last + c; len(last) == 1 && strings.Contains("sh th kh gh ch zh dh ts", pair) {
+			list[len(list)-1] = pair
+			continue
+		}
+		list = append(list, c)
+	}
+	return list
+}

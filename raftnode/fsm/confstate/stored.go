@@ -1,0 +1,50 @@
+package confstate
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"redhen/provision/wire"
+	"redhen/raftnode/storage/kv"
+)
+
+// Table 0x01 of a shard's state is raftnode's own: the membership that is in
+// force at the applied index. It travels in snapshots like everything else.
+var (
+	keyConfState = []byte{0x01, 'c'}
+	keyMembers   = []byte{0x01, 'm'}
+	keyEra       = []byte{0x01, 'e'}
+)
+
+// Read reads the membership; a state without one has no members.
+func Read(r kv.Reader) (Set, error) {
+	m := None()
+	if err := proto.Unmarshal(r.Get(keyConfState), m.Conf); err != nil {
+		return m, fmt.Errorf("members: %w", err)
+	}
+	if b := r.Get(keyMembers); b != nil {
+		if err := wire.Unmarshal(b, &m.Boxes); err != nil {
+			return m, fmt.Errorf("members: %w", err)
+		}
+	}
+	if b := r.Get(keyEra); len(b) == 8 {
+		m.Era = binary.BigEndian.Uint64(b)
+	}
+	return m, nil
+}
+
+// Write stores the membership, in the same bytes at every box.
+func (m Set) Write(tx kv.Writer) error {
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.Conf)
+	if err != nil {
+		return fmt.Errorf("members: %w", err)
+	}
+	tx.Put(keyConfState, b)
+	tx.Put(keyMembers, wire.MustMarshal(m.Boxes))
+	if m.Era > 0 {
+		tx.Put(keyEra, binary.BigEndian.AppendUint64(nil, m.Era))
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+// Package entry is what stands in the log of a shard, and what it does to a state: a write to the catalog of a space, or
+// a command to the directory of the circle.
+package entry
+
+import (
+	"fmt"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+)
+
+// Kind says which state machine an entry is for. The numbers are on disk: never reused.
+type Kind uint8
+
+// The kinds.
+const (
+	Write   Kind = 1 // catalog.Write, of a space
+	Command Kind = 2 // directory.Command, of the circle shard
+)
+
+// Max is the largest entry in bytes: a write with its inline content, its
+// properties and its chunk list.
+const Max = 1 << 20
+
+// Entry is what stands in the log of a shard, behind raft's own header.
+type Entry struct {
+	Kind    Kind              `cbor:"1,keyasint"`
+	Body    []byte            `cbor:"2,keyasint"`
+	Holders []ident.ReplicaID `cbor:"3,keyasint,omitempty"` // replicas that hold every chunk of the write, synced
+}
+
+// Encode returns the bytes for the log.
+func (e Entry) Encode() []byte { return wire.MustMarshal(e) }
+
+// Decode reads them, within the limits.
+func Decode(b []byte) (Entry, error) {
+	var e Entry
+	if len(b) > Max {
+		return e, fmt.Errorf("entry of %d bytes: %w", len(b), wire.ErrTooLarge)
+	}
+	if err := wire.Unmarshal(b, &e); err != nil {
+		return e, fmt.Errorf("entry: %w", err)
+	}
+	if len(e.Holders) > confstate.Max {
+		return e, fmt.Errorf("entry with %d holders: %w", len(e.Holders), wire.ErrTooLarge)
+	}
+	return e, nil
+}
+
+// WriteOf returns the write of an entry. It is false for any other entry, also for one that cannot be read.
+func WriteOf(e *pb.Entry) (catalog.Write, bool) {
+	body, err := Decode(e.GetData())
+	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != Write {
+		return catalog.Write{}, false
+	}
+	w, err := catalog.DecodeWrite(body.Body)
+	return w, err == nil
+}
+
+// Detached returns the write of an entry, if it is one, to be offered outside its log. What it built on may be lost: it waits for nothing.
+func Detached(e *pb.Entry) []catalog.Write {
+	w, ok := WriteOf(e)
+	if !ok {
+		return nil
+	}
+	w.After, w.Floor = nil, 0
+	return []catalog.Write{w}
+}
